@@ -14,6 +14,7 @@ import pyarrow.compute as pc
 
 from .execution import Array, Execution, dictionary_encode
 from .message_ids import replace_column
+from .ordered_pairs import combine
 
 REPLICA_SUFFIX = re.compile(r"(?:-[0-9a-z]{6,10}-[0-9a-z]{5}|[-_.#/ ]?\d{1,10})$")
 """The end of a replica's name: a number, or the hashes of a Kubernetes pod."""
@@ -48,12 +49,12 @@ def split_replicas(table: pa.Table) -> pa.Table:
 
 
 def find_consumers(
-    execution: Execution, table: pa.Table, attempts: Array, succeeded: Array, topic: Array
+    execution: Execution, table: pa.Table, attempts: Array, succeeded: Array, topic: Array, key: Array
 ) -> tuple[Array, list[str]]:
     """Return the consumer number of each event (for `attempts`, the delivery events), and the names of the consumers.
 
-    `succeeded` is a mask of `attempts`, and `topic` has the topic number of each message. Replicas without a group that
-    all handle most messages are subscribers of a broadcast, so each is a consumer of its own.
+    `succeeded` is a mask of `attempts`, and `topic` and `key` have numbers for each message. Replicas without a group
+    that all handle most messages of a topic are subscribers of a broadcast, so each is a consumer of its own.
     """
     process, message = execution.process[attempts], execution.message[attempts]
     processes = execution.processes.to_pylist()
@@ -68,14 +69,10 @@ def find_consumers(
     numbers = {name: i for i, name in enumerate(names)}
     unit = np.array([numbers[name] for name in of_process], np.int64)
     is_alone = np.bincount(unit)[unit] == 1 if not len(services) else np.zeros(len(unit), bool)
-    if len(names) < len(processes):
-        copies = np.unique(message[succeeded].astype(np.int64) * len(processes) + process[succeeded])
-        pairs, counts = np.unique(
-            copies // len(processes) * len(names) + unit[copies % len(processes)], return_counts=True
-        )
-        shared, total = (np.bincount(some % len(names), minlength=len(names)) for some in (pairs[counts > 1], pairs))
-        is_alone |= (2 * shared > total)[unit]
     consumer = np.where(is_alone, len(names) + np.arange(len(unit)), unit)[execution.process]
+    if len(names) < len(processes):
+        is_broadcast = _find_broadcasts(unit[process], process, message, succeeded, topic[message], key[message])
+        consumer[attempts[is_broadcast]] = len(names) + process[is_broadcast]
     names += processes
     groups, group = dictionary_encode(table["group"])
     grouped = attempts[group[attempts] >= 0]
@@ -85,7 +82,34 @@ def find_consumers(
         merged = _merge_groups(distinct.tolist())
         consumer[grouped] = len(names) + merged[inverse.reshape(-1)]
         names += [_name_group(groups[g].as_py(), names[s]) for g, s, _ in distinct.tolist()]
+        if len(grouped) < len(attempts):  # a delivery without a group has that of its service and topic, if it is one
+            subscription, has_group = combine(unit[process], topic[message]), group[attempts] >= 0
+            only = np.full(len(attempts), -1)
+            only[subscription[has_group]] = consumer[grouped]
+            only[subscription[has_group & (only[subscription] != consumer[attempts])]] = -1
+            is_inferred = ~has_group & (only[subscription] >= 0)
+            consumer[attempts[is_inferred]] = only[subscription[is_inferred]]
     return consumer, names
+
+
+def _find_broadcasts(
+    service: Array, process: Array, message: Array, succeeded: Array, topic: Array, key: Array
+) -> Array:
+    """Return whether each attempt belongs to a broadcast. All arguments have one entry for each attempt.
+
+    The attempts of one key at a service must stay comparable, so if their topics differ in this, the service decides.
+    """
+    done = np.flatnonzero(succeeded)
+    done = done[np.unique(combine(message[done], process[done]), return_index=True)[1]]
+    _, first, replicas = np.unique(combine(service[done], message[done]), return_index=True, return_counts=True)
+
+    def is_mostly_shared(scope: Array) -> Array:
+        votes = np.bincount(scope[done[first]], np.where(replicas > 1, 1, -1), scope.max(initial=0) + 1)
+        return votes[scope] > 0
+
+    by_topic, lane = is_mostly_shared(combine(service, topic)), combine(service, key)
+    is_mixed = np.isin(lane, lane[by_topic]) & np.isin(lane, lane[~by_topic])
+    return np.where(is_mixed, is_mostly_shared(service), by_topic)
 
 
 def _strip_replica(name: str) -> str:

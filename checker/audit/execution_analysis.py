@@ -51,6 +51,10 @@ PROBLEM_CODES = {
     "clock-skew": "messages are delivered before they are sent, so the clocks of replicas were not compared; give "
     "--skew with the greatest error of the clocks",
     "within-skew": "the times of replicas are too close to be ordered; that takes a smaller --skew, or finer clocks",
+    "concurrent": "messages are handled in reverse, but the spans do not show that they were in order: they come from "
+    "concurrent requests of one process, or have equal times",
+    "none-compared": "no delivery could be compared, since each one failed or lacks the key; give --attempt last, or "
+    "another --key",
     "overlap": "handlers overlap and end in the wrong order; if messages have keys, give --key FIELD",
     "not-addressed": "messages are delivered where they were not sent to; if the destinations are topics, give "
     "--field channel=NAME",
@@ -289,15 +293,14 @@ def _check_order(analysis: Analysis, execution: Execution, table: pa.Table, rule
         analysis.report_at(execution, event, "clocks-disagree", "the clock knows less than an earlier one here")
         _withdraw_violations(analysis)
     if len(handlers.keys) and not rules.key:
-        analysis.key_check = handlers.check_keys(handlers.choose(True, rules.attempt == "last"))
+        analysis.key_check = handlers.check(handlers.choose(True, rules.attempt == "last"), True)
 
 
 def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     """Check the attempts that count, and make them the deliveries of the execution."""
     e, rules, per_key = handlers.execution, handlers.rules, bool(handlers.rules.key)
-    run_check = handlers.check_keys if per_key else handlers.check_processes
     chosen = handlers.choose(per_key, rules.attempt == "last")
-    check = analysis.check = run_check(chosen)
+    check = analysis.check = handlers.check(chosen, per_key)
 
     def report(code: str, pairs: Pairs, text: str) -> None:
         for event, _, other in zip(*pairs.select(np.arange(min(len(pairs.event), MAX_LISTED))), strict=True):
@@ -307,6 +310,9 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
             analysis.problem_counts[code] = len(pairs.event)
 
     report("never-handled", check.skipped, "{} is handled, but the earlier {} never is")
+    report("concurrent", check.concurrent, "{} is handled before {}, which may be the earlier one")
+    if 1 < len(chosen) == check.not_compared["failed"] + check.not_compared.get("keyless", 0):
+        analysis.report_at(e, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")
     if not per_key:
         if not len(handlers.keys):
             report("overlap", check.races, "the handler of {} ends before that of the earlier {}")
@@ -317,13 +323,13 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     code, text = ("clock-skew", text) if np.isinf(handlers.skew) else ("within-skew", "{} and {} are too close")
     report(code, check.undecided.select(~is_untimed), text)
     if rules.attempt == "successful" and not np.array_equal(last := handlers.choose(per_key, True), chosen):
-        other = run_check(last)
-        found = join_pairs(other.early, *(other.races, other.undecided) * per_key)
+        other = handlers.check(last, per_key)
+        found = join_pairs(other.early, other.concurrent, *(other.races, other.undecided) * per_key)
         known = np.concatenate([check.early.event, check.races.event, check.undecided.event])
         found = found.select(~np.isin(found.event, known))
         report("delivered-twice", found, "{} is not in order with the last delivery of {}")
         check.undecided = join_pairs(check.undecided, found)
-    check.undecided = join_pairs(check.undecided, check.skipped)
+    check.undecided = join_pairs(check.undecided, check.skipped, check.concurrent)
     fault, kind = handlers.paired.fault.copy(), e.kind.copy()
     fault[handlers.attempts] = 0
     if len(chosen) < len(handlers.attempts):

@@ -8,6 +8,7 @@ that lies within the skew is *undecided*.
 
 from __future__ import annotations
 
+from copy import copy as shallow_copy
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from .concurrency import Order, split_threads
 from .consumers import find_consumers
 from .execution import Array, Execution, dictionary_encode
 from .message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
@@ -52,7 +54,8 @@ def join_pairs(*parts: Pairs) -> Pairs:
 
 @dataclass
 class OrderCheck:
-    """The result of one check. `skipped` has the deliveries with a predecessor that the log never handles there."""
+    """The result of one check. `skipped` has the deliveries with a predecessor that the log never handles there, and
+    `concurrent` those that are early only if concurrent requests, or events with equal times, are in order."""
 
     pairs: int = 0
     early: Pairs = field(default_factory=Pairs)
@@ -60,6 +63,7 @@ class OrderCheck:
     races: Pairs = field(default_factory=Pairs)
     undecided: Pairs = field(default_factory=Pairs)
     skipped: Pairs = field(default_factory=Pairs)
+    concurrent: Pairs = field(default_factory=Pairs)
     not_compared: dict[str, int] = field(default_factory=dict)
     uses_clocks: bool = False
 
@@ -97,7 +101,7 @@ class Handlers:
         self.start = self.end = execution.time
         if self.has_ends:
             self.end = np.fmax(self.start, table["end"].to_numpy())
-        elif rules.order == "lines":
+        elif rules.order == "lines" and np.isnan(self.start[attempts]).any():
             self.start = self.end = (np.arange(execution.events) if _is_one_file(execution) else self.start) * 1.0
         self.has_batches = table["batch"].null_count < table.num_rows
         self.is_plain = not (self.has_ends or self.has_batches or len(self.calls) or is_repeated or self.failed.any())
@@ -105,13 +109,15 @@ class Handlers:
         self.flow = build_flow(
             self.order.events, execution.process, execution.message, self.role, paired.send, self.position
         )
+        self.sender = self.flow.sender
+        self.has_spans = table["sequence"].null_count < table.num_rows
         self.keys, self.key = self._per_message(table["key"])
         channel = table["channel"]
         if channel.null_count < len(channel):
             channel = pc.replace_substring_regex(channel, r"/\d+$", "")  # without the partition
         self.topics, self.topic = self._per_message(channel)
         succeeded = ~self.failed[self.attempts]
-        self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic)
+        self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic, self.key)
         self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
         self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))
         self.contradiction = self._find_contradiction(attempts)
@@ -227,9 +233,30 @@ class Handlers:
         check.not_compared["unmatched"] = pc.sum(pc.equal(self.table["word"], UNMATCHED)).as_py() or 0
         check.not_compared["unconsumed"] = int((~self.is_call[sent]).sum())
 
-    def check_processes(self, chosen: Array) -> OrderCheck:
+    def check(self, chosen: Array, per_key: bool) -> OrderCheck:
+        """Check the `chosen` attempts. In spans, an early delivery must not rest on the order of concurrent events."""
+        run = Handlers._check_keys if per_key else Handlers._check_processes
+        sequential = run(self, chosen)
+        if not (self.has_spans and len(sequential.early.event)):
+            return sequential
+        check, certain = run(self._with_threads("possible"), chosen), run(self._with_threads("certain"), chosen)
+        event, other, _ = certain.early
+        process, tick = self.execution.process, self.table["tick"].to_numpy()
+        is_tied = (other >= 0) & (process[event] == process[other]) & (tick[event] == tick[other])
+        early = certain.early.select(~is_tied)
+        check.concurrent = check.early.select(~np.isin(check.early.event, early.event))
+        check.early_fifo = certain.early_fifo.select(np.isin(certain.early_fifo.event, early.event))
+        check.early, check.not_compared["concurrent"] = early, sequential.pairs - check.pairs
+        return check
+
+    def _with_threads(self, order: Order) -> Handlers:
+        handlers = shallow_copy(self)
+        handlers.flow = split_threads(self.flow, self.table, order)
+        return handlers
+
+    def _check_processes(self, chosen: Array) -> OrderCheck:
         """Check that each process starts its handlers in causal order. `races`: those that end in the other order."""
-        e, sender = self.execution, self.flow.sender
+        e, sender = self.execution, self.sender
         events, failures = self._split_failures(chosen)
         check, lane = self.count_pairs(events), e.process[events].astype(np.int64)
         _, first, counts = np.unique(combine(lane, e.message[events]), return_index=True, return_counts=True)
@@ -261,12 +288,12 @@ class Handlers:
         is_running = (self.end[first] > self.start[second]) & (self.end[first] > self.start[first])
         return is_running & (self.position[first] < self.position[second])  # type: ignore[no-any-return]
 
-    def check_keys(self, chosen: Array) -> OrderCheck:
+    def _check_keys(self, chosen: Array) -> OrderCheck:
         """Check that each consumer handles the messages of each key in causal order, and one at a time."""
         e, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
         events, failures = self._split_failures(chosen[has_key])
         doubtful = failures[:0]
-        if self.table["sequence"].null_count == e.events:  # outside spans, a status may be that of the order
+        if not self.has_spans:  # outside spans, a status may be that of the order
             doubtful, failures = failures, doubtful
         lost, to = self._undelivered()
         consumer_of = np.full(len(e.processes), -1)
@@ -278,11 +305,8 @@ class Handlers:
         check = self._compare(events, lane)
         check.early = join_pairs(check.early, self._find_overtakers(events, lane, missing, missing_lane))
         if len(check.early.event):
-            n, sender, some = (
-                len(e.processes),
-                self.flow.sender,
-                np.isin(lane, lane[np.isin(events, check.early.event)]),
-            )
+            n, sender = len(e.processes), self.sender
+            some = np.isin(lane, lane[np.isin(events, check.early.event)])
             own, own_lane = events[some], lane[some] * n + sender[e.message[events[some]]]
             overtakers = self._find_overtakers(own, own_lane, missing, missing_lane * n + sender[missing])
             check.early_fifo = join_pairs(self._compare(own, own_lane).early, overtakers)

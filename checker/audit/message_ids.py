@@ -1,8 +1,8 @@
 """Resolve ambiguous names in a log: which lines refer to the same message, and which processes a destination means.
 
 The analysis needs one id and one send per message, but real logs reuse ids. The id 1 may be sent on two topics (it
-becomes "orders 1"), by two senders ("a#1"), or to two destinations: as two messages ("1 to b"), or as one multicast
-that is logged line by line. `EVENTS` is the table of parsed log lines (see `tables`), and `e` an `Execution`.
+becomes "orders 1"), by two senders or for two keys ("a#1"), or to two destinations: as two messages ("1 to b"), or as
+one multicast logged line by line. `EVENTS` is the table of parsed log lines (see `tables`), and `e` an `Execution`.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from .execution import Array, Execution, execution_from_table
+from .execution import Array, Execution, dictionary_encode, execution_from_table
 from .tables import OTHER, SEND, shorten
 
 BROADCAST_NAMES = ("*", "all", "everyone", "everybody", "broadcast", "others")
@@ -30,6 +30,7 @@ def build_execution(name: str, table: pa.Table, notes: list[str]) -> Execution:
     if np.bincount(execution.message[execution.kind == SEND]).max(initial=0) > 1:
         execution = _split_ids_by_sender(execution, table["sender"], notes)
         execution = _merge_multicast_lines(_split_ids_by_destination(execution, notes), notes)
+        execution = _split_ids_by_key(execution, table["key"], notes)
     if table["name"].null_count < table.num_rows:
         rows = np.flatnonzero(np.asarray(pc.is_valid(table["name"])))
         named = table["name"].take(rows).combine_chunks()
@@ -145,6 +146,21 @@ def _split_ids_by_destination(e: Execution, notes: list[str]) -> Execution:
         return e
     notes.append("senders number their messages for each destination apart, so each line is a send of its own")
     return _qualify_ids(e, "to", to)
+
+
+def _split_ids_by_key(e: Execution, keys: pa.ChunkedArray, notes: list[str]) -> Execution:
+    """If one id is sent with several keys, as a version number is, tell the messages apart by their keys."""
+    has_id, is_send = e.message >= 0, e.kind == SEND
+    if keys.filter(has_id).null_count:
+        return e
+    ids = e.messages.take(pa.array(e.message, mask=~has_id))
+    names, message = dictionary_encode(pc.binary_join_element_wise(keys, ids, "#"))
+    if len(np.unique(message[is_send])) == len(np.unique(e.message[is_send])):
+        return e
+    if (np.isin(e.message, e.message[is_send]) & ~np.isin(message, message[is_send])).any():
+        return e  # deliveries have other keys than their sends
+    notes.append("ids are unique only for each key, so a message is called KEY#ID")
+    return replace(e, messages=names, message=message)
 
 
 def _merge_multicast_lines(e: Execution, notes: list[str]) -> Execution:

@@ -8,6 +8,7 @@ and in the past of b. Otherwise it reports it when q delivers a, which is in the
 from __future__ import annotations
 
 from array import array
+from bisect import bisect_right
 from collections import OrderedDict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -70,6 +71,8 @@ class _Process:
     """The process's unchecked events, starting at a delivery whose send has not been read yet."""
     newest: dict[int, tuple[_SentMessage, int]] = field(default_factory=dict)
     """For each sender, the delivered message whose past has most of that sender's sends, and the delivery's line."""
+    numbers: dict[int, deque[int]] = field(default_factory=dict)
+    """For each sender, the numbers of the remembered messages that the process has delivered."""
 
 
 class Monitor:
@@ -78,6 +81,7 @@ class Monitor:
     def __init__(self, window: int, verb: str = "delivered") -> None:
         self.window, self.verb = window, verb
         self.deliveries = self.waiting = 0
+        self.pairs = 0  # of a delivery and a remembered predecessor at its process; exact if there is no violation
         self.processes: dict[str, _Process] = {}
         self.recent: deque[_SentMessage] = deque()  # the remembered sends, oldest first
         self.by_id: dict[str, list[_SentMessage]] = {}  # the same by id; senders and topics may share an id
@@ -173,6 +177,8 @@ class Monitor:
         self.by_id[sent.event.message].remove(sent)
         if not self.by_id[sent.event.message]:
             del self.by_id[sent.event.message]
+        for name in sent.delivered:
+            self.processes[name].numbers[self.processes[sent.event.process].index].popleft()
         if left := [name for name in sent.dests if self._remove_undelivered(sent, name)]:
             text = f"{sent.event.name} has not reached {shorten(left[0])} within --window"
             yield Finding(False, sent.event.line, text)
@@ -202,6 +208,10 @@ class Monitor:
         sender = self.processes[sent.event.process].index
         sent.delivered.append(event.process)
         self.deliveries += 1
+        for q, numbers in process.numbers.items():
+            if numbers and q < len(sent.past):
+                self.pairs += len(numbers) if numbers[-1] <= sent.past[q] else bisect_right(numbers, sent.past[q])
+        process.numbers.setdefault(sender, deque()).append(sent.number)
         if address := self._destination_name(sent, event.process):
             process.addressed_as.add(address)
             self._remove_undelivered(sent, address)

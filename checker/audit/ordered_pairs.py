@@ -19,6 +19,7 @@ from .tables import DELIVER, SEND
 class CausalFlow(NamedTuple):
     """The events that carry causality, in a topological order, and the sender of each message m."""
 
+    event: Array  # its number in the execution; empty if the flow has other events too
     process: Array
     message: Array
     is_send: Array
@@ -30,7 +31,7 @@ def build_flow(order: Array, process: Array, message: Array, role: Array, send: 
     """Return the flow of the events in `order`. `send` has the send event of each message; the others are per event."""
     events = order[(role[order] == SEND) | (role[order] == DELIVER)]
     columns = (process[events], message[events], role[events] == SEND, process[send], position[send] + 1)
-    return CausalFlow(*(column.astype(np.int32) for column in columns))
+    return CausalFlow(events, *(column.astype(np.int32) for column in columns))
 
 
 def combine(first: Array, second: Array) -> Array:

@@ -41,25 +41,16 @@ VERDICT_LABELS = {
 }
 VERDICT_STYLES = dict(synchronous="green", causal="green", incomplete="yellow")
 NOT_COMPARED_LABELS = {
-    "replicas": "{} at different replicas",
-    "batches": "{} within a batch",
-    "overlaps": "the ends of {} that overlap",
-    "processes": "{} of one key at different processes (if they are replicas, give --field group=NAME)",
-    "failed": "{} whose every attempt failed",
-    "unmatched": "{} without a producer",
-    "keyless": "{} without the key",
-    "unconsumed": "{} that no consumer matches",
+    "replicas": ("pair", "{} at different replicas"),
+    "batches": ("pair", "{} within a batch"),
+    "concurrent": ("pair", "{} that concurrent requests sent at once"),
+    "overlaps": ("handler", "the ends of {} that overlap"),
+    "processes": ("pair", "{} of one key at different processes (if they are replicas, give --field group=NAME)"),
+    "failed": ("message", "{} whose every attempt failed"),
+    "unmatched": ("consumer span", "{} without a producer"),
+    "keyless": ("message", "{} without the key"),
+    "unconsumed": ("send", "{} that no consumer matches"),
 }
-NOT_COMPARED_NOUNS = dict(
-    replicas="pair",
-    batches="pair",
-    overlaps="handler",
-    keyless="message",
-    unconsumed="send",
-    processes="pair",
-    failed="message",
-    unmatched="consumer span",
-)
 GROUP_NOUNS = {
     "early": ("early delivery", "early deliveries"),
     "race": ("race", "races"),
@@ -154,9 +145,7 @@ def format_coverage(totals: Mapping[str, int], rules: OrderRules) -> str:
     if totals.get("clocks"):
         text += f", assuming that the replicas' clocks agree within {rules.skew:g} s (--skew)"
     labels = NOT_COMPARED_LABELS.items()
-    left = [
-        label.format(counted(totals[cause], NOT_COMPARED_NOUNS[cause])) for cause, label in labels if totals.get(cause)
-    ]
+    left = [label.format(counted(totals[cause], noun)) for cause, (noun, label) in labels if totals.get(cause)]
     return text + f"; not compared: {', '.join(left)}" * bool(left)
 
 

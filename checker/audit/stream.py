@@ -48,7 +48,7 @@ from .readers.span_formats import Span
 from .readers.spans import SpanEvents, choose_attributes, parse_or_skip
 from .report import format_coverage
 from .sources import Log
-from .tables import BROKEN, DELIVER, EVENTS, RECEIVE, SEND, UNCLEAR, shorten
+from .tables import BROKEN, DELIVER, EVENTS, OTHER, RECEIVE, SEND, UNCLEAR, shorten
 from .window import Window
 
 CHUNK_BYTES = 2**16
@@ -165,7 +165,7 @@ class _Follower:
         self.monitors: dict[str, dict[int, Monitor]] = {}  # by execution, then RECEIVE or DELIVER
         self.checked_kind = RECEIVE
         self.processes_by_kind: dict[int, set[str]] = {RECEIVE: set(), DELIVER: set()}
-        self.line = self.violations = self.problems = self.deliveries = 0
+        self.line = self.violations = self.problems = self.deliveries = self.pairs = 0
         self.remembered = 0  # messages in all monitors
         self.latest: Window | None = None
         self.tables: list[pa.Table] = []  # the events in `latest`
@@ -201,7 +201,7 @@ class _Follower:
         """Add the spans of the pending lines, each of which must be a whole JSON value."""
         self.form = LogFormat(SPANS)
         self.stats.log = replace(self.stats.log, form=self.form)
-        self.latest = self.latest or Window(self._read_window, self._drop_lines, self.options.words, self.rules)
+        self._open_window()
         for number, line in self.pending:
             try:
                 found = parse_or_skip(json.loads(line))
@@ -212,6 +212,14 @@ class _Follower:
             else:
                 self.spans += [replace(span, line=number) for span in found]
         self.pending, self.held = [], len(self.spans)
+
+    def _open_window(self) -> None:
+        if not self.latest:
+            self.latest = Window(self._read_window, self._drop_lines, self._withdraw, self.options.words, self.rules)
+
+    def _withdraw(self, line: int) -> None:
+        self.violations -= 1
+        self.emit(f"{self.name}:{line}: withdrawn: later lines overturn this violation")
 
     def _read_window(self) -> pa.Table:
         if not self.spans:
@@ -236,12 +244,10 @@ class _Follower:
             self._report(self.latest.analyse(settle, keep))
             self.analysed, self.deliveries = self.line, self.latest.totals["deliveries"]
 
-    def _needs_window(self) -> bool:
-        """Return whether the rules or the log's fields need more than the monitors know."""
-        layout = self.form.layout
-        has_handlers = any(
-            layout.fields.get(meaning) for meaning in ("instance", "namespace", "status", "end", "duration")
-        )
+    def _needs_window(self, table: pa.Table) -> bool:
+        """Return whether the rules, the log's fields or its new events need more than the monitors know."""
+        meanings = ("instance", "namespace", "status", "end", "duration")
+        has_handlers = any(map(self.form.layout.fields.get, meanings)) or table["failed"].null_count < table.num_rows
         return bool(self.latest or self.rules != OrderRules() or (has_handlers and not self.deliveries))
 
     def _update_format(self, lines: list[Line]) -> bool:
@@ -273,16 +279,16 @@ class _Follower:
         self.pending = []
         self.stats.add(table)
         self.stats.executions.clear()
-        if self._needs_window() or (len(self.sample) < SAMPLE_LINES and not self.deliveries):
+        if self._needs_window(table) or (len(self.sample) < SAMPLE_LINES and not self.deliveries):
             self.tables.append(table)  # a field that needs the window may come with the first delivery
-        if self._needs_window():
-            self.latest = self.latest or Window(self._read_window, self._drop_lines, self.options.words, self.rules)
+        if self._needs_window(table):
+            self._open_window()
             self.held, self.monitors = sum(table.num_rows for table in self.tables), {}
             return
         if self.checked_kind == RECEIVE and DELIVER in table["kind"].to_pylist():
             if self.violations:
                 self.emit(f"{self.name}: the log has deliveries too, so the receipts above violate nothing")
-            self.checked_kind, self.violations, self.deliveries = DELIVER, 0, 0
+            self.checked_kind, self.violations, self.deliveries, self.pairs = DELIVER, 0, 0, 0
         columns = (table[name].to_pylist() for name in ("execution", "text", *Event._fields))
         for execution, text, *fields in zip(*columns, strict=True):
             event = Event(*fields)
@@ -290,6 +296,8 @@ class _Follower:
                 self._report([Finding(False, event.line, text)])
             elif event.kind in (SEND, DELIVER, RECEIVE):
                 self._check_event(execution, event)
+            elif event.kind == OTHER and event.message:
+                self._report([Finding(False, event.line, f"{event.name} failed; give --key, or leave out --follow")])
             elif event.kind == UNCLEAR and event.message in self._get_monitors(execution)[DELIVER].by_id:
                 self._report([Finding(False, event.line, f"no known word says what happens to {event.name}")])
 
@@ -314,10 +322,12 @@ class _Follower:
             self.processes_by_kind[event.kind].add(event.process)
         for kind, monitor in self._get_monitors(execution).items():
             if event.kind in (SEND, kind) and kind in (DELIVER, self.checked_kind):
-                before, size, findings = monitor.deliveries, monitor.size, list(monitor.observe(event))
+                before, pairs, size = monitor.deliveries, monitor.pairs, monitor.size
+                findings = list(monitor.observe(event))
                 self.remembered += (monitor.size - size) * (kind == DELIVER)
                 if kind == self.checked_kind:
                     self.deliveries += monitor.deliveries - before
+                    self.pairs += monitor.pairs - pairs
                     self._report(findings)
 
     def _stop_waiting(self, line: int) -> None:
@@ -361,5 +371,8 @@ class _Follower:
             return VIOLATED
         if self.latest and not doubts and not self.latest.has_dropped:
             deliveries += format_coverage(self.latest.totals, self.rules)
+        elif not (self.latest or doubts):
+            deliveries += f"; {counted(self.pairs, 'ordered pair')} compared"
+            deliveries += "; not compared: one key at different replicas (--key)" * bool(self.stats.keys)
         self.emit("; ".join([f"{'incomplete' if doubts else 'holds'}: no violation in {deliveries}", *doubts]))
         return INCOMPLETE if doubts else HOLDS

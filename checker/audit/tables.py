@@ -60,6 +60,10 @@ EVENTS = pa.schema(
         _column("call", pa.bool_(), "whether the message is a request or reply, which need not be in order; or null"),
         _column("batch", pa.int64(), "equal for sends, or deliveries, that have no order among them; or null"),
         _column("sequence", pa.int64(), "the order of the events of spans, which replaces that of lines; or null"),
+        _column("request", pa.int64(), "of spans: the number of the outermost span around it in its process; or null"),
+        _column("tick", pa.int64(), "of spans: the rank of `time`, which is too coarse for nanoseconds; or null"),
+        _column("request_start", pa.int64(), "the tick at which the request started; or null"),
+        _column("settled", pa.int64(), "`tick`, or for a send the tick at which it or its request ended; or null"),
     ]
 )
 

@@ -16,7 +16,7 @@ import pyarrow.compute as pc
 
 from .execution_analysis import PROBLEM_CODES, Analysis, analyse_execution
 from .findings import describe_finding, format_finding
-from .handler_order import OrderRules
+from .handler_order import OrderRules, join_pairs
 from .message_pairs import NEVER_SENT
 from .monitor import Finding
 from .readers.vocabulary import Vocabulary
@@ -28,11 +28,20 @@ IDLE_FACTOR = 4
 
 
 class Window:
-    """Reports each finding in the latest lines once. `read` returns their `EVENTS`; `drop(n)` forgets lines to n."""
+    """Reports each finding in the latest lines once. `read` returns their `EVENTS`; `drop(n)` forgets lines to n;
+    `withdraw(n)` takes back the violation in line n, which later lines have overturned."""
 
-    def __init__(self, read: Callable[[], pa.Table], drop: Callable[[int], None], words: Vocabulary, rules: OrderRules):
-        self.read, self.drop, self.words, self.rules = read, drop, words, rules
+    def __init__(
+        self,
+        read: Callable[[], pa.Table],
+        drop: Callable[[int], None],
+        withdraw: Callable[[int], None],
+        words: Vocabulary,
+        rules: OrderRules,
+    ) -> None:
+        self.read, self.drop, self.withdraw, self.words, self.rules = read, drop, withdraw, words, rules
         self.reported: dict[tuple[str, str, str], int] = {}  # (execution, process, message): its line
+        self.confirmed: set[tuple[str, str, str]] = set()  # those whose evidence may have been dropped
         self.settled = 0  # the last line whose problems and deliveries are counted
         self.next_analysis = 0.0
         self.totals: Counter[str] = Counter()
@@ -50,19 +59,25 @@ class Window:
         started, table = time.monotonic(), self.read()
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
         table = table.sort_by("line")
+        found: set[tuple[str, str, str]] = set()
         for name, rows in group_by_execution(table) if table.num_rows else ():
             analysis = analyse_execution(name, rows(table), self.words, self.rules)
-            yield from self._find_violations(analysis, settle)
+            yield from self._find_violations(analysis, settle, found)
             if settle:
                 yield from self._settle(analysis, settle, keep)
+        for identity, line in list(self.reported.items()):
+            if self.settled < line <= settle and identity not in found and identity not in self.confirmed:
+                del self.reported[identity]
+                self.withdraw(line)
         self.settled = max(self.settled, settle)
         if keep:
             self.drop(keep)
             self.has_dropped = True
+            self.confirmed = (self.confirmed & self.reported.keys()) | found
             self.reported = {finding: line for finding, line in self.reported.items() if line > keep}
         self.next_analysis = time.monotonic() + IDLE_FACTOR * (time.monotonic() - started)
 
-    def _find_violations(self, analysis: Analysis, settle: int) -> Iterator[Finding]:
+    def _find_violations(self, analysis: Analysis, settle: int, found: set[tuple[str, str, str]]) -> Iterator[Finding]:
         if (handlers := analysis.handlers) is None:
             return
         e = handlers.execution
@@ -70,7 +85,8 @@ class Window:
             lines = e.line[pairs.event]
             for index in np.flatnonzero((pairs.other >= 0) | (lines <= settle)):  # a missing delivery may yet come
                 one = describe_finding(handlers, pairs, int(index), [""])
-                if (identity := (analysis.name, one["process"], one["message"])) not in self.reported:
+                found.add(identity := (analysis.name, one["process"], one["message"]))
+                if identity not in self.reported:
                     self.reported[identity] = one["line"]
                     yield Finding(True, one["line"], "race: " * (kind == "race") + format_finding(kind, one))
 
@@ -94,9 +110,8 @@ class Window:
         sends = paired.send[(paired.send >= 0) & (paired.deliveries == 0)]
         if lacks_send.any() or (keep and (e.line[sends] <= keep).any()):
             self.doubts.setdefault("window", "a message's send and delivery are not both within --window")
-        if (guess := analysis.key_check) and len(guess.early.event) + len(guess.races.event) + len(
-            guess.undecided.event
-        ):
+        guess = analysis.key_check
+        if guess and len(join_pairs(guess.early, guess.races, guess.undecided).event):
             self.doubts.setdefault("key", "messages of one key may be out of order across replicas; give --key FIELD")
         self.totals.update(analysis.check.not_compared, clocks=analysis.check.uses_clocks)
         self.totals["ordered_pairs"] += analysis.check.pairs

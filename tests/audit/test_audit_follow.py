@@ -81,7 +81,8 @@ def test_memory_is_bounded_and_dropped_messages_make_the_result_incomplete():
 def test_receipts_count_as_deliveries_only_in_a_log_without_deliveries():
     arrivals = "a sends m1 to b\na sends m2 to b\nb recv m2\nb recv m1\n"
     assert follow_text(arrivals)[0] == 12
-    assert follow_text(arrivals + "b delivers m1\nb delivers m2\n") == (0, ["holds: no violation in 2 deliveries"])
+    answer = "holds: no violation in 2 deliveries; 1 ordered pair compared"
+    assert follow_text(arrivals + "b delivers m1\nb delivers m2\n") == (0, [answer])
     assert follow_text("nothing\n")[0] == 3
 
 

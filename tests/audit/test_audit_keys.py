@@ -88,6 +88,9 @@ def events(text, **common):
 
 
 SENDS = "s send a time=1; s send b time=2; "
+BROADCAST = "".join(f"{who} {m} key={m} time=0;" for m in "xyz" for who in ("s send", "c/1 consume", "c/2 consume"))
+BROADCAST = BROADCAST.replace(";", " topic=all;")
+VERSIONS = "s send 1; s send 2; s send 1 key=j; s send 2 key=j; c consume 1 key=j; c consume 2 key=j; "
 
 
 @pytest.mark.parametrize(
@@ -121,6 +124,13 @@ SENDS = "s send a time=1; s send b time=2; "
         ("s send a; s send x key=j; t consume x key=j; t send b; c consume b; c consume a", {}, 12, "before a"),
         ("s send a; t send b; c consume b; c consume a", {}, 0, "0 ordered pairs"),
         (SENDS + "c consume b time=4; c consume a time=3", {}, 3, "--order time"),
+        (SENDS + "c/1 consume b time=4; c/2 consume a time=3", {"order": "lines"}, 0, "1 ordered pair"),
+        (SENDS + "c/1 consume a time=4; c/2 consume b time=3", {"order": "lines"}, 12, "before a"),
+        (SENDS + "c consume b group=g; c consume a", {}, 12, "before a"),
+        (SENDS + "c consume b status=error; c consume a status=error", {}, 3, "no delivery could be compared"),
+        (BROADCAST + SENDS + "c/1 consume b time=3; c/2 consume a time=4", {}, 12, "before a at c/2"),
+        (VERSIONS + "c consume 1; c consume 2", {}, 0, "2 ordered pairs"),
+        (VERSIONS + "c consume 2; c consume 1", {}, 12, "before k#1"),
     ],
 )
 def test_small_logs_with_one_key(tmp_path, text, options, code, said):
@@ -189,3 +199,22 @@ def test_following_counts_each_delivery_once_while_the_window_moves():
     code, printed = follow_keys(events(";".join(lines)), 10, 500)
     assert (code, len(printed), printed[0]) == (12, 2, "log:123: violation: c delivers y before x (key k)")
     assert follow_keys(events(";".join(["s send z", *lines[:30], "c consume z"])), 10, 500)[0] == 3
+
+
+def test_following_withdraws_a_violation_that_later_lines_overturn(monkeypatch):
+    monkeypatch.setattr("precede.checker.audit.window.IDLE_FACTOR", 0)
+    log = events(SENDS + "c consume a; c consume b; c consume a; c consume b")
+    code, printed = follow_keys(log, size=20, attempt="last")
+    assert (code, [line.split(": ")[1] for line in printed[:-1]]) == (0, ["violation", "withdrawn"])
+
+
+def test_following_keeps_a_violation_whose_sends_leave_the_window(monkeypatch):
+    monkeypatch.setattr("precede.checker.audit.window.IDLE_FACTOR", 0)
+    others = [f"s send {n}x key=j; c consume {n}x key=j" for n in range(10)]
+    log = events(";".join(["s send a; s send b", *others[:4], "c consume b; c consume a", *others[4:]]))
+    assert follow_keys(log, 3, 20)[0] == 12
+
+
+def test_following_without_a_key_does_not_pass_over_a_failure():
+    lines = events("s send a; s send b; c consume a; c failed a; c consume b").encode().splitlines(True)
+    assert follow(lines, "log", ReadOptions(), 100, lambda line: None) == 3

@@ -169,6 +169,9 @@ class SpanEvents:
     def __init__(self, spans: Iterable[Span], attributes: dict[str, list[str]]) -> None:
         self.names = attributes
         self.spans = sorted(_merge_duplicates(spans), key=lambda span: span.start)
+        self.numbers = {span: number for number, span in enumerate(self.spans)}
+        times = {time for span in self.spans for time in (span.start, span.end)}
+        self.ticks = {time: tick for tick, time in enumerate(sorted(times))}
         self.operation = {span: _find_operation(span) for span in self.spans}
         self.process = self._identify_processes()
         self.by_id: dict[str, list[Span]] = defaultdict(list)
@@ -410,7 +413,15 @@ class SpanEvents:
     def _add_row(self, span: Span, time: int, kind: int, order: int = 1, **columns: Any) -> Record:
         """Add an event. At one instant, events with a smaller `order` come first."""
         namespace, process, instance = self.process[span]
+        is_send = kind == SEND and not columns.get("call")
+        request = [span, *self._local_ancestors(span)][-1]
+        if self.operation[request] in ("send", "create"):  # no span shows the thread, and it need not wait for a send
+            start = settled = time
+        else:
+            start, settled = request.start, max(time, min(span.end, request.end)) if is_send else time
         row = {
+            "request": self.numbers[request], "tick": self.ticks[time], "request_start": self.ticks[start],
+            "settled": self.ticks[settled],
             "process": process, "namespace": namespace, "instance": instance, "kind": kind, "time": time / 1e9,
             "service": self._value("service", span.attributes) or process, "file": span.file, "line": span.line,
             "text": self._value("text", span.attributes) or _clean(span.name), "trace": _clean(span.trace) or None,
@@ -422,7 +433,7 @@ class SpanEvents:
     def _add_messages(self) -> None:
         """Add the sends and deliveries. The messages of one span form a batch, which has no order."""
         numbers: dict[_Message, Record] = {}
-        batches = {span: number for number, span in enumerate(self.spans)}
+        batches = dict(self.numbers)
         repeated = self._find_repeated_sends()
         for whole in dict.fromkeys(message for message in self.messages.values() if message not in repeated):
             parts = list(whole.parts.values())
