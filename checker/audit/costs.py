@@ -122,6 +122,8 @@ MAX_MODEL_COPIES = 5000
 MAX_MODEL_PROCESSES = 60
 MAX_MODEL_WORK = 3_000_000
 """The limit on copies times processes squared, which determines the running time of the Python models."""
+MAX_MODEL_RETRIES = 30_000
+"""How often a Python model may look at held packets again. That number grows with the square of the packets held."""
 
 
 def compute_costs(analysis: Analysis, compiled: bool = False) -> dict[str, Any]:
@@ -136,10 +138,12 @@ def compute_costs(analysis: Analysis, compiled: bool = False) -> dict[str, Any]:
     copies = int((paired.copy_end - paired.copy_start).sum())
     if n < 2 or copies == 0:
         return {}
-    if compiled or n > MAX_MODEL_PROCESSES or copies > MAX_MODEL_COPIES or copies * n * n > MAX_MODEL_WORK:
-        return compute_costs_compiled(execution, paired, order, ALGORITHMS) or dict.fromkeys(ALGORITHMS)
-    events = _extract_traffic(execution, paired, order)
-    return {name: _model_cost(CATALOG[name](), n, events) for name in ALGORITHMS}
+    if not compiled and n <= MAX_MODEL_PROCESSES and copies <= MAX_MODEL_COPIES and copies * n * n <= MAX_MODEL_WORK:
+        events = _extract_traffic(execution, paired, order)
+        costs = {name: _model_cost(CATALOG[name](), n, events) for name in ALGORITHMS}
+        if all(costs.values()):
+            return costs
+    return compute_costs_compiled(execution, paired, order, ALGORITHMS) or dict.fromkeys(ALGORITHMS)
 
 
 TOO_LARGE_NOTE = "control information: not computed for so many processes, or so many messages in transit at once"
@@ -167,12 +171,12 @@ def _extract_traffic(execution: Execution, paired: Pairing, order: EventOrder) -
     return traffic
 
 
-def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
-    """Run the traffic through a Python model with `n` processes, and return its costs."""
+def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any] | None:
+    """Run the traffic through a Python model with `n` processes, and return its costs; None if it is too slow."""
     states = {p: model.start(p, n) for p in range(1, n + 1)}
     arrived: dict[int, deque[Packet]] = {p: deque() for p in states}
     in_transit: dict[tuple[int, int, int], Packet] = {}
-    units, sizes, held = [], [], 0
+    units, sizes, held, retries = [], [], 0, 0
     for p, message in traffic:
         if message.sender == p:
             step = _first_step(model.send(states[p], message))
@@ -184,6 +188,8 @@ def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
             continue
         arrived[p].append(in_transit.pop((message.sender, message.number, p)))
         before = len(arrived[p])
+        if (retries := retries + before - 1) > MAX_MODEL_RETRIES:
+            return None
         states[p] = _deliver_ready(model, states[p], arrived[p])
         held += len(arrived[p]) >= before
     return _summarise_costs(units, sizes, held)

@@ -7,6 +7,7 @@ counts the deliveries that an algorithm would delay, and a copy is a message on 
 
 import pytest
 
+import precede
 from audit_reference import Reference, random_run, to_event_table
 from precede.checker.audit import costs
 from precede.checker.audit.costs import compute_costs_compiled
@@ -38,3 +39,20 @@ def test_rst_carries_its_matrix_on_every_copy():
     analysis = analyse_execution("x", to_event_table(random_run(1, processes=5, messages=40, lost=0)))
     cost = costs.compute_costs(analysis)["rst"]
     assert cost["bytes_mean"] == cost["bytes_most"] == 4 * len(analysis.execution.processes) ** 2
+
+
+def test_the_python_models_give_way_when_many_packets_are_held(tmp_path, monkeypatch):
+    lines = [f"a sends m{i} to b\n" for i in range(12)] + [f"b delivers m{11 - i} from a\n" for i in range(12)]
+    (log := tmp_path / "log").write_text("".join(lines))
+    by_models = precede.audit(log).as_json()["executions"][0]["control_information"]
+    monkeypatch.setattr("precede.checker.audit.costs.MAX_MODEL_RETRIES", 20)
+    monkeypatch.setattr("precede.checker.audit.costs._deliver_ready", limit_held(costs._deliver_ready, 7))
+    assert precede.audit(log).as_json()["executions"][0]["control_information"] == by_models
+
+
+def limit_held(deliver, most):
+    def limited(model, state, arrived):
+        assert len(arrived) <= most
+        return deliver(model, state, arrived)
+
+    return limited
