@@ -12,7 +12,7 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.programs import control
 from precede.checker.core.programs.failures import ProgramError
 from precede.checker.core.programs.model import Program
-from precede.checker.core.programs.nodes import BATCH_RULES, Node
+from precede.checker.core.programs.nodes import BATCH_RULES, Node, describe_jumps
 from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, property_name
 from precede.checker.core.result import Detail, PropertyResult, Result
 from precede.checker.core.semantics import Run
@@ -36,6 +36,7 @@ UNCONTROLLED_WARNING = (
 BATCH_NOTE = "packets do not show their messages, so each was taken to carry all that its sender knew"
 RANDOM_NOTE = "the program's random numbers came from one fixed seed for each process; other values were not tried"
 RESTART_WARNING = "after a restart the program gets the same times and random numbers as before, so its ids may repeat"
+ONE_BROADCAST_NOTE = "one broadcast cannot show that a message displaces another: try --sends 2"
 MAELSTROM_NOTE = (
     "a timer lets time pass until the node transmits, or has been silent for 10 s; before the node has a message, a "
     "timer that transmits counts twice"
@@ -58,6 +59,8 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
             f"{answers.pool.repeated:,} answers were asked for again, and were the same"
         )
     ]
+    if program.is_maelstrom(problem.bounds.processes) and problem.bounds.sends == 1:
+        notes.append(ONE_BROADCAST_NOTE)
     if answers.batches == BATCH_RULES[-1]:
         notes.append(BATCH_NOTE)
     if program.merge_states:
@@ -71,8 +74,8 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
         notes.append(MAELSTROM_NOTE)
     if control.CLOCK in answers.remarks:
         notes.append(
-            f"the program reads the clock, which at each process jumped ahead by a year at most {times} (--timers), "
-            "and otherwise moved 10 ms with each input"
+            f"the program reads the clock, which at each process jumped ahead at most {times} (--timers), by a year "
+            "or, where that changed the step, by 3 s, 90 s or 2 hours; otherwise it moved 10 ms with each input"
         )
     notes += [RANDOM_NOTE] * (control.RANDOM in answers.remarks) + _texts(answers.remarks, control.NOTE)
     if [found.verdict for found in properties] != [found.verdict for found in result.properties]:
@@ -132,9 +135,13 @@ def _confirm_property(outcome: PropertyResult, problem: Problem, program: Progra
     if violated:
         fresh = Run(problem.calls, problem.bounds, problem.scenario)
         witness = replay_and_explain(fresh, item, counterexample.schedule)
-        jumped = [str(p) for p, state in run.states.items() if isinstance(state, Node) and state.jumps]
+        jumped = [
+            f"by {describe_jumps(*state.jumps)} at process {p}"
+            for p, state in run.states.items()
+            if isinstance(state, Node) and state.jumps
+        ]
         if jumped:
-            text = f"{witness.explanation} (a year has passed on the clock of process {', '.join(jumped)})"
+            text = f"{witness.explanation} (the clock has jumped {', '.join(jumped)})"
             witness = replace(witness, explanation=text)
         return replace(outcome, witness=witness)
     if monitor.is_stuck(run) or (counterexample.loop is not None and loop.is_fair_violation(run)):

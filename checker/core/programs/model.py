@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
+from itertools import islice
 from pathlib import Path
 
 from precede.checker.support.errors import UsageError
@@ -19,7 +20,7 @@ from precede.models import Message, Model, Packet, Signal, Step
 from .child import ChildProcess
 from .control import CLOCK
 from .nodes import Input, Jump, Node
-from .protocol import MAELSTROM
+from .protocol import JUMP_MILLISECONDS, JUMP_NAMES, MAELSTROM
 from .reply_cache import LiveReplies, ReplyCache, node_of
 
 PROGRAM_MODEL_NAME = "program"
@@ -121,7 +122,8 @@ class Program(Model):
         pairs = [(n, e) for n, e in wanted if n.reply.error is None and (e is not None or self.may_fire(n))]
         self.answers.prefetch(pairs, interrupted)
         if CLOCK in self.answers.remarks and not interrupted():
-            jumps = [(node, Jump(event)) for node, event in pairs if self._may_jump(self.answers.step(node, event))]
+            pairs = [(node, event) for node, event in pairs if self._may_jump(self.answers.step(node, event))]
+            jumps = [(node, jump) for node, event in pairs for jump in (Jump(event), *_list_short_jumps(event))]
             self.answers.prefetch(jumps, interrupted)
 
     def is_maelstrom(self, processes: int) -> bool:
@@ -131,16 +133,27 @@ class Program(Model):
     def _take(self, state: Node, event: Input) -> tuple[Step, ...]:
         """Return the step on an input and, if it reads the clock, the same step after a jump of the clock.
 
-        A jump before a step that does not read the clock could as well come after it, and is left out.
+        A jump before a step that does not read the clock could as well come after it, and is left out. The first
+        shorter jump that has another effect than both none and a year gives a third step.
         """
         if state.reply.error is not None:
             return ()
         step = self.answers.step(state, event)
-        return (step, self.answers.step(state, Jump(event))) if self._may_jump(step) else (step,)
+        if not self._may_jump(step):
+            return (step,)
+        steps = step, self.answers.step(state, Jump(event))
+        others = (self.answers.step(state, jump) for jump in _list_short_jumps(event))
+        return (*steps, *islice((other for other in others if self._has_new_effect(other, steps)), 1))
+
+    def _has_new_effect(self, step: Step, known: Sequence[Step]) -> bool:
+        """Return whether a step differs from the known ones in more than packet bodies, which may hold times."""
+        replies = (node_of(each).reply for each in (step, *known))
+        new, *old = ((one.delivered, [packet.to for packet in one.packets], one.error) for one in replies)
+        return new not in old
 
     def _may_jump(self, step: Step) -> bool:
         node = node_of(step)
-        return node.reads_clock and node.jumps < self.timers and self.answers.has_stamps
+        return node.reads_clock and len(node.jumps) < self.timers and self.answers.has_stamps
 
     def may_fire(self, state: Node) -> bool:
         """Return whether the timer is set, and the bound `timers` lets it fire."""
@@ -153,6 +166,11 @@ class Program(Model):
     def signal_bytes(self, signal: Signal) -> int:
         """Return the length of the signal's body as compact JSON."""
         return len(signal.control.text)
+
+
+def _list_short_jumps(event: Input) -> list[Jump]:
+    """Return the jumps of less than a year before an input. A send gets none, since it mostly just notes the time."""
+    return [] if isinstance(event, Message) else [Jump(event, each) for each in JUMP_NAMES if each < JUMP_MILLISECONDS]
 
 
 def _is_waiting_maelstrom_node(node: Node) -> bool:

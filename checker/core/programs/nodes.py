@@ -21,6 +21,7 @@ from ..protocols import atomic
 from .protocol import (
     INPUT_MILLISECONDS,
     JUMP_MILLISECONDS,
+    JUMP_NAMES,
     MAELSTROM,
     MAELSTROM_BASE,
     START_TIME,
@@ -28,6 +29,7 @@ from .protocol import (
     OutgoingPacket,
     ProtocolViolation,
     Reply,
+    read_time,
     remove_stamp,
 )
 
@@ -48,13 +50,20 @@ class Jump(NamedTuple):
     """An input before which the clock of the process jumps ahead."""
 
     event: Input
+    milliseconds: int = JUMP_MILLISECONDS
 
 
-def time_of_input(me: int, before: Node | None, event: Input, is_jump: bool = False) -> int:
+def time_of_input(me: int, before: Node | None, event: Input, jump: int = 0) -> int:
     """Return the virtual time of an input, in milliseconds. Up to ten processes never see the same time."""
     if before is None:
         return START_TIME + me
-    return before.time + (TIMER_MILLISECONDS if event is None else INPUT_MILLISECONDS) + is_jump * JUMP_MILLISECONDS
+    return before.time + (TIMER_MILLISECONDS if event is None else INPUT_MILLISECONDS) + jump
+
+
+def _measure_jump(me: int, before: Node | None, event: Input, line: bytes) -> int:
+    """Return the milliseconds by which the clock jumps before the input `line`; 0 if it does not."""
+    is_jump = b'"jump":true' in line and remove_stamp(line)[1]
+    return read_time(line) - time_of_input(me, before, event) if is_jump else 0
 
 
 class Body(NamedTuple):
@@ -78,8 +87,8 @@ class Node:
     """The state of a process after its last input, `event`, which was sent as `line` and answered with `reply`.
 
     `timer`: whether its timer is set. `fired`: how often the timer has fired since the process sent or delivered a new
-    message. `time`: its virtual clock, which has made `jumps` jumps. `reads_clock`: whether the reply may depend on it.
-    Nodes with different input sequences are different states.
+    message. `time`: its virtual clock, which has made `jumps`, in milliseconds. `reads_clock`: whether the reply may
+    depend on it. Nodes with different input sequences are different states.
     """
 
     __slots__ = (
@@ -95,16 +104,16 @@ class Node:
             self.timer = reply.timer
         self.fired: int = parent.fired if parent else 0
         self.multicasts: frozenset[Message] = parent.multicasts if parent else frozenset()
-        is_jump = b'"jump":true' in line and remove_stamp(line)[1]
-        self.jumps: int = (parent.jumps if parent else 0) + is_jump
-        self.time: int = time_of_input(me, parent, event, is_jump)
+        jump = _measure_jump(me, parent, event, line)
+        self.jumps: tuple[int, ...] = (parent.jumps if parent else ()) + (jump,) * bool(jump)
+        self.time: int = time_of_input(me, parent, event, jump)
         self.reads_clock = reply.clock
         self._script: tuple[bytes, list[bytes]] | None = None
 
     @property
-    def has_jumped(self) -> bool:
-        """Whether the clock jumped before the last input."""
-        return self.parent is not None and self.jumps > self.parent.jumps
+    def jump(self) -> int:
+        """The milliseconds by which the clock jumped before the last input; 0 if it did not."""
+        return self.jumps[-1] if self.parent is not None and self.jumps != self.parent.jumps else 0
 
     @property
     def root(self) -> Node:
@@ -143,7 +152,7 @@ class Node:
         if any(node.timer for node in path):
             fields["timer"] = "set" if self.timer else "not set"
         if self.jumps:
-            fields["time"] = f"{self.jumps} year{'s' * (self.jumps > 1)} later"
+            fields["time"] = f"{describe_jumps(*self.jumps)} later"
         if self.reply.error is not None:
             fields["failure"] = self.reply.error
         if self.reply.state is not None:
@@ -203,14 +212,23 @@ class Request(NamedTuple):
     def describe(self, limit: int = 8) -> str:
         """Describe the last `limit` inputs up to this one, such as "init as process 1, send 1.1"."""
         inputs = [*map(Request.leading_to, self.before.path()[1:]), self] if self.before else []
-        events = [describe_input(each.event) + " a year later" * remove_stamp(each.line)[1] for each in inputs]
+        events = [
+            describe_input(each.event) + (f" {describe_jumps(jump)} later" if jump else "")
+            for each in inputs
+            for jump in [_measure_jump(each.me, each.before, each.event, each.line)]
+        ]
         skipped = [f"{len(events) - limit} more inputs"] if len(events) > limit else []
         return ", ".join([f"init as process {self.me}", *skipped, *events[-limit:]])
 
 
-TIMER_STEP_NAME, JUMP_STEP_NAME = "its timer fires", "a year later"
+TIMER_STEP_NAME = "its timer fires"
 NAME_MESSAGE_ADVICE = 'use the name from its send; in a simulation, a packet that passes it on needs "message": "{}"'
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
+
+
+def describe_jumps(*jumps: int) -> str:
+    """Name the time that passes in jumps of these lengths: "a year and 3 seconds"."""
+    return " and ".join(JUMP_NAMES[jump] for jump in jumps)
 
 
 def build_step(node: Node, batches: str = "none", is_atomic: bool = False) -> Step:
@@ -232,7 +250,9 @@ def build_step(node: Node, batches: str = "none", is_atomic: bool = False) -> St
         elif message.sender != node.me:
             advice = 'deliver a message only at the processes in the "to" of its send, or check with --dests broadcast'
             raise ProtocolViolation(f"delivered {_format_id(id)} at a process that is no destination of it", advice)
-    name = ", ".join([TIMER_STEP_NAME] * (event is None) + [JUMP_STEP_NAME] * node.has_jumped)
+    name = ", ".join(
+        [TIMER_STEP_NAME] * (event is None) + ([f"{describe_jumps(node.jump)} later"] if node.jump else [])
+    )
     packets = tuple([_build_packet(node, packet, batches) for packet in reply.packets])
     if len(delivered) > 1 and (is_atomic or reply.atomic or node.root.reply.atomic):
         return Step(node, packets, atomic(delivered), None, name)

@@ -8,13 +8,14 @@ from functools import cached_property
 from itertools import takewhile
 from typing import NamedTuple, NoReturn
 
+from precede.models import Step
 from .child import ClockLine
 from .failures import ProgramError
 from .model import Program
 from .nodes import BATCH_RULES, Node, Request
 from .pool import ReplyHandler
 from .protocol import ProtocolViolation, remove_stamp
-from .reply_cache import ReplyCache
+from .reply_cache import ReplyCache, node_of
 
 _INIT = '{"type":"init"'
 _UNRECORDED = b'{"state":"not recorded"}'
@@ -82,20 +83,26 @@ class RecordedProgram(Program):
         """Empty, because files that a trace names are never read."""
         return ""
 
+    def _has_new_effect(self, step: Step, known: Sequence[Step]) -> bool:
+        return node_of(step).reply.line != _UNRECORDED
+
 
 class _RecordedReplies(ReplyCache):
     def __init__(self, program: RecordedProgram) -> None:
         super().__init__(program.command, _refuse_to_start, program.merge_states)
-        self._transitions: dict[tuple[int, bytes, bool], tuple[int, bytes]] = {}
-        """Maps (number of the previous exchange or 0, next input, jump) to the next exchange's number and reply."""
+        self._transitions: dict[tuple[int, bytes], tuple[int, bytes]] = {}
+        """Maps (number of the previous exchange or 0, next input) to the next exchange's number and reply."""
+        self._jumps: set[tuple[int, bytes]] = set()
+        """The recorded jumps, as (number of the previous exchange, input). Only they keep their stamps above."""
         self.batches, self.is_atomic = program.batches, program.atomic
         self.tolerate_failures()
         latest: dict[int, int] = {}
         for number, (_, process, input, answer) in enumerate(program.exchanges, 1):
-            key = (
-                0 if input.startswith(_INIT) else latest.get(process, 0),
-                *remove_stamp(input.encode(errors="replace")),
-            )
+            previous, line = 0 if input.startswith(_INIT) else latest.get(process, 0), input.encode(errors="replace")
+            bare, is_jump = remove_stamp(line)
+            if is_jump:
+                self._jumps.add((previous, bare))
+            key = previous, line if is_jump else bare
             latest[process], _ = self._transitions.setdefault(key, (number, answer.encode(errors="replace")))
 
     def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
@@ -103,8 +110,8 @@ class _RecordedReplies(ReplyCache):
             number, answer = 0, _UNRECORDED
             for line in request.lines():
                 bare, is_jump = remove_stamp(line)
-                may_jump = (number, bare, True) in self._transitions
-                number, answer = self._transitions.get((number, bare, is_jump), (-1, _UNRECORDED))
+                may_jump = (number, bare) in self._jumps
+                number, answer = self._transitions.get((number, line if is_jump else bare), (-1, _UNRECORDED))
                 answer = ClockLine(answer) if may_jump else answer
             try:
                 on_reply(request, answer)

@@ -237,8 +237,8 @@ class ReplyCache:
             line = send_line(event) if isinstance(event, Message) else receive_line(event.sender, event.control.text)
             self._lines[event] = line
         if self.has_stamps:
-            is_jump = event is not key
-            line = add_stamp(line, time_of_input(node.me, node, event, is_jump), None, is_jump)
+            jump = key.milliseconds if isinstance(key, Jump) else 0
+            line = add_stamp(line, time_of_input(node.me, node, event, jump), None, bool(jump))
         return Request(node.me, node, event, line)
 
     def _parse_and_cache(self, line: bytes) -> Reply:
@@ -264,7 +264,7 @@ class ReplyCache:
                 advice = "--merge-states needs the whole state in every answer"
                 raise ProtocolViolation('answered without "state"', advice)
             self._representatives[node] = node
-        self.steps[id(before), Jump(event) if node.has_jumped else event] = step
+        self.steps[id(before), Jump(event, node.jump) if node.jump else event] = step
         if len(self.steps) <= RECHECK_SAMPLE_SIZE:
             self._first_replies_time = time.monotonic()
 

@@ -168,6 +168,13 @@ def test_real_timers_rule_out_holds(change):
     assert result.exit_code == 3 and "sets real timers" in result
 
 
+def test_a_bug_between_two_timeouts_is_found_and_replays():
+    drops = 'import time; answer["delivered"] *= not 30 < time.time() - 1_800_000_000 < 3600'
+    result = check(program=node(on_receive(drops)).replace(" -S", ""), processes=2, sends=1)
+    assert violations(result) == {"Delivery": 2} and "90 seconds later" in result.trace.steps[-1].label
+    assert replay(result.trace, RecordedProgram.of(result.trace.program)).same
+
+
 def test_an_interval_ticks_many_times_in_a_jump_of_the_clock():
     Path("ticks.js").write_text("""let ticks, timer;
     require("readline").createInterface({ input: process.stdin }).on("line", (line) => {
