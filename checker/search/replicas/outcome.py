@@ -10,7 +10,7 @@ from rich.text import Text
 
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.programs import ProgramError
-from precede.checker.core.programs.control import CLOCK, INCOMPLETE, NOTE, WARNING
+from precede.checker.core.programs.control import CLOCK, CONTROLLED, INCOMPLETE, NOTE, WARNING
 from precede.checker.core.programs.failures import NONDETERMINISM_ADVICE, RESET_ADVICE
 from precede.checker.core.programs.protocol import excerpt
 from precede.checker.core.replicas.execution import Execution, ImpossibleMove
@@ -137,6 +137,8 @@ def _list_notes(problem: ReplicaProblem, findings: Findings, is_complete: bool) 
         yield 'this assumes that the "state" of a replica holds all that decides its behaviour'
     if bounds.losses and not problem.interface.sync:
         yield "a lost update is not sent again, so a replica that lacks it is compared only with others that lack it"
+    if CONTROLLED not in replicas.remarks:
+        yield "the replica's clock and random numbers were not controlled, as they are in Python and Node"
     if CLOCK in replicas.remarks:
         yield "the replica reads the clock, which advanced by 10 ms with each of its inputs and never jumped"
     yield from sorted(remark.partition(" ")[2] for remark in replicas.remarks if remark.startswith((NOTE, WARNING)))

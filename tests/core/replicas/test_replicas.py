@@ -193,6 +193,11 @@ def test_javascript_keeps_the_types_of_updates_and_the_contents_of_views():
     subprocess.run(["node", "-e", assemble_script("runner.js") + test], check=True)
 
 
+def test_a_replica_that_was_not_controlled_is_said_to_be(monkeypatch):
+    monkeypatch.setenv("PRECEDE_CONTROL", "off")
+    assert "were not controlled" in check(replica=ClearsLocally, operations="put", sends=1)
+
+
 def test_the_first_version_of_a_trace_of_replicas_opens(run):
     sample = str(Path(__file__).parents[2] / "released" / "replica-trace.json")
     assert read_trace(sample).compared == (1, 2)
