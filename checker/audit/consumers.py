@@ -105,7 +105,7 @@ def _find_broadcasts(
 
     def is_mostly_shared(scope: Array) -> Array:
         votes = np.bincount(scope[done[first]], np.where(replicas > 1, 1, -1), scope.max(initial=0) + 1)
-        return votes[scope] > 0
+        return votes[scope] > 0  # type: ignore[no-any-return]
 
     by_topic, lane = is_mostly_shared(combine(service, topic)), combine(service, key)
     is_mixed = np.isin(lane, lane[by_topic]) & np.isin(lane, lane[~by_topic])
