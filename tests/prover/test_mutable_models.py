@@ -115,7 +115,9 @@ def test_an_object_that_an_earlier_step_has_stored_twice_must_not_change(shares,
         translate(load(MODEL.format_map(HARMLESS | shares | changes)).M())
 
 
-@pytest.mark.parametrize("loop", ["return [E[i] for k in E]", "for k, x in E.items(): y = E[i]"])
+@pytest.mark.parametrize("loop", [
+    "return [E[i] for k in iter(E)]", "for k, x in E.items(): y = E[i]", "return list(map(lambda k: E[i], E))",
+])  # fmt: skip
 def test_reading_must_add_no_key_to_a_defaultdict_that_is_iterated(loop):
     outcomes = compare_function(mutating_source(f"E = defaultdict(int)\nE[j] = 1\n{loop}"), Random(1), inputs=8)
     assert outcomes.keys() == {"equal", "error predicted"}

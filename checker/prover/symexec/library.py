@@ -449,7 +449,9 @@ class Library(Aggregates):
         def passing(item: Value) -> Value:
             return sym.merge(sym.to_bool(self._key_of(item, function)), sym.tuple_of(item), EMPTY_TUPLE)
 
-        return self.make_iterator(flatten(self.map_items(self.iterate(iterable), passing)))
+        items = self.iterate(iterable)
+        with self.iterating(iterable):
+            return self.make_iterator(flatten(self.map_items(items, passing)))
 
     def _chain(self, parts: Value, /) -> Value:
         return self.make_iterator(flatten(self.map_items(self.iterate(parts), self.iterate)))
@@ -519,7 +521,8 @@ class Library(Aggregates):
 
     def _map(self, function: Value, /, *iterables: Value) -> Value:
         rows = self.iterate(self._zip(*iterables))
-        return self.make_iterator(self.map_items(rows, lambda row: self.call(function, list(row.items), {})))
+        with self.iterating(iterables[0]):  # dicts cannot be paired, so a dict is the only iterable
+            return self.make_iterator(self.map_items(rows, lambda row: self.call(function, list(row.items), {})))
 
     def _product(self, *iterables: Value, repeat: Value = smt.ONE) -> Value:
         parts = [self.iterate(one) for one in iterables] * {smt.ONE: 1, smt.constant(2): 2}.get(repeat, 0)

@@ -104,8 +104,9 @@ class Operators:
     @contextmanager
     def iterating(self, iterable: Value) -> Iterator[None]:
         """Execute the body of a loop. If it goes through a defaultdict or a view of one, reading must add no key."""
-        before = self._iterated
-        self._iterated = before | {x: self._all_keys[x] for x in find_ancestors(iterable) & self._all_keys.keys()}
+        before, is_lazy = self._iterated, isinstance(iterable, OneShotIterator)
+        sites = iterable.reads if is_lazy else find_ancestors(iterable)
+        self._iterated = before | {x: self._all_keys[x] for x in sites & self._all_keys.keys()}
         try:
             yield
         finally:
