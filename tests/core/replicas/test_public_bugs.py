@@ -99,3 +99,44 @@ def test_the_sync_protocol_of_automerge_converges_unless_a_packet_is_lost():
     command = install("@automerge/automerge@3.5.0", "automerge-sync")
     assert check(program=command, operations="overwrite", answer_limit=60).holds
     assert check(program=command, sends=1, lose=1, answer_limit=60).properties["Convergence"].trace_length == 2
+
+
+@pytest.mark.parametrize("package", ["loro-crdt@1.14.0", "loro-crdt@1.20.0", "pycrdt==0.14.13"])
+def test_a_reload_keeps_the_updates_that_wait_for_others(package):
+    command = install(package, re.match(r"\w+", package)[0])
+    result = check(program=command, operations="set,remove", sends=2, reload=1, answer_limit=60)
+    assert result.holds, result
+
+
+CASES = Path(__file__).parents[2] / "cases" / "libraries"
+SCRIPTS = [
+    ("pycrdt==0.14.13", "pycrdt_lost_text.py", 1, "writer: ab, reader: a"),
+    ("@collabs/collabs@0.13.4", "collabs_early_message.mjs", 1, "writer: ab, reader: a"),
+    ("ywasm@0.18.3", "ywasm_lost_delete.cjs", 1, 'writer: {}, reader: {"key":"value"}'),
+    ("delta-crdts@0.10.3", "delta_crdts_lost_remove.cjs", 1, "writer: Set(0) {} reader: Set(1) { 'a' }"),
+    ("loro-crdt@1.14.0", "loro_pending_delete.cjs", 1, 'writer: "", reader: "a"'),
+    ("loro-crdt@1.20.0", "loro_pending_delete.cjs", 0, 'writer: "", reader: ""'),
+]
+
+
+@pytest.mark.parametrize(("package", "script", "code", "line"), SCRIPTS, ids=[row[0] for row in SCRIPTS])
+def test_a_script_shows_each_bug_of_the_results_page_without_precede(package, script, code, line):
+    program = [sys.executable, "-S"] if script.endswith(".py") else ["node"]
+    done = subprocess.run([*program, shutil.copy(CASES / script, install(package))], capture_output=True, text=True)
+    assert (done.returncode, done.stdout.splitlines()[-1:]) == (code, [line]), done.stderr
+
+
+CLASSES = [
+    ("@collabs/collabs@0.13.4", "collabs.mjs", "append,snapshot", ("NoFailure", 5)),
+    ("ywasm@0.18.3", "ywasm.cjs", "set,remove", ("Convergence", 4)),
+    ("delta-crdts@0.10.3", "delta_crdts.cjs", "set,remove", ("Convergence", 4)),
+    ("diamond-types-node@1.0.2", "diamond_types.cjs", "insert,delete,snapshot", None),
+    ("loro==1.19.0", "loro_replica.py", "append,delete,snapshot", None),
+]
+
+
+@pytest.mark.parametrize(("package", "file", "operations", "expected"), CLASSES, ids=[row[0] for row in CLASSES])
+def test_the_replica_classes_of_the_results_page(package, file, operations, expected):
+    replica = shutil.copy(CASES / "replicas" / file, install(package))
+    result = check(replica=replica, operations=operations, answer_limit=60)
+    assert (None if result.holds else (result.trace.violation.property, len(result.trace.steps))) == expected
