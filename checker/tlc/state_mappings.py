@@ -9,7 +9,7 @@ message t of process s must still reach the destinations D.
 
 from __future__ import annotations
 
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum
@@ -42,11 +42,14 @@ def get_fields(value: Any) -> dict[str, Any]:
 
 def map_value(value: Any) -> Value:
     """Convert a Python value to a TLA+ value. Whatever has fields is a record, any other dict a set of pairs, and None
-    is "none"."""
+    is "none". A defaultdict loses the entries that have the default value, because merely reading it adds them."""
     if value is None:
         return "none"
     if isinstance(value, Enum) and not isinstance(value, int | str):
         return value.name
+    if isinstance(value, defaultdict) and value.default_factory:
+        default = map_value(value.default_factory())
+        return frozenset(map_value(entry) for entry in value.items() if map_value(entry[1]) != default)
     if parts := get_fields(value):
         return record(**{name: map_value(part) for name, part in parts.items()})
     if isinstance(value, set | frozenset | dict):

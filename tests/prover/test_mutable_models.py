@@ -2,7 +2,7 @@
 algorithms are proved, and their wrong variants get counterexamples."""
 
 import inspect
-from collections import Counter
+from collections import Counter, defaultdict
 from pathlib import Path
 from random import Random
 
@@ -18,6 +18,7 @@ from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.prover.tla_codegen.modules import generate_module
+from precede.checker.tlc.state_mappings import map_value
 
 NATURAL = {
     path.stem: (f"{path}:M", "unicast" if "wait" in path.stem else "broadcast")
@@ -40,8 +41,15 @@ EXACT = [
     "P = [0] * (n + 1)\nP[i] = t\nfor k, x in enumerate(P): P[k] = x + 1\nreturn P, P[1:], len(P)",
     "C = Counter()\nfor k in D: C[k] += 1\nC |= Counter({i: t})\nreturn C, C[j]",
     "C = Counter(D)\nC.update([i])\nC.update({k: t for k in D})\nreturn C, C <= Counter({j: 2}), C >= Counter(D)",
+    "C, E = Counter({k: V[k - 1] - 1 for k in D}), Counter({i: t - 2, j: 1})\nreturn C - E, C + E, C & E, bool(E - C)",
+    "C = E = Counter(D)\nC += Counter({i: t - 2})\nC -= Counter({j: 1})\nreturn E",
+    "C = Counter(D)\nC.subtract({i: t})\nC.subtract([j])\nE = C.copy()\nE &= Counter({i: 1, j: 2})\nreturn C, E",
+    "from copy import copy as same\nimport operator\nL = list(V)\nsame(L)[0] = 9\nreturn L, operator.le(i, j)",
     "L = [(i, t)]\nfor x in S:\n if x not in L: L.append(x)\nreturn L",
     "L = list(Q)\nfor k, x in L:\n if x > 1:\n  L.remove((k, x))\n  return k, L\nreturn i, L",
+    "def g(L, e):\n K = list(L)\n K.remove(e)\n return {k for k, _ in K}\n"
+    "L = [(k, Counter(D)) for k in D]\nreturn {e[0]: g(L, e) for e in L}",
+    "T = {k: Node([k, t], {}) for k in D}\no = Node(list(V), {}) if t > 1 else None\nreturn T, o",
     "o = Node(list(V), {})\no.tick(i)\nreturn len(o), [x for x in o], t in o",
     "q = deque(Q)\nq.append((i, t))\nreturn q.popleft(), q",
     "r = dict(me=i, row=list(V))\ns = {**r, 'me': j}\nr['row'][0] = t\nreturn r, s, copy.deepcopy(s)",
@@ -68,6 +76,7 @@ REFUSED = {
     "return Node(V, 0) == Node(V, 0)": "by identity",
     "U = set(D)\nfor k in U: U.discard(k)\nreturn U": "changes what it iterates over",
     "out = []\nother = out\nfor k in D:\n if not other: out.append(k)\nreturn out": "depends on the order",
+    "from precede import check\nreturn i": "imported in a function",
     "return defaultdict(lambda: 1)[i]": "not 0 or empty",
 }
 MODEL = """\
@@ -138,6 +147,22 @@ def test_tla_refuses_a_defaultdict_that_is_only_local():
     model = load("from collections import defaultdict\n" + MODEL.format_map(HARMLESS | changes)).M
     with pytest.raises(Unsupported, match="keys that reading adds"):
         generate_module(load_model(model), "M", Bounds())
+
+
+def test_tla_leaves_out_the_entries_that_reading_adds_to_a_defaultdict():
+    changes = {"matrix": "defaultdict(int)", "receive": "s['M'][p.sender] += s['M'][s['me']]"}
+    model = load("from collections import defaultdict\n" + MODEL.format_map(HARMLESS | changes).replace("ROW}", "0}")).M
+    assert "# 0" in generate_module(load_model(model), "M", Bounds()).partition("M_after_receive")[2]
+    assert map_value(defaultdict(int, {1: 0, 2: 5})) == {(2, 5)}
+
+
+@pytest.mark.parametrize(("item", "is_found"), [("e", True), ("(e[0], e[1])", True), ("copy.deepcopy(e)", False)])
+def test_a_list_finds_an_object_by_its_identity_and_not_by_its_contents(item, is_found):
+    body = "L = [(k, Box(k)) for k in m.dests]; [drop(L, e) for e in L]"
+    box = "import copy\nclass Box:\n    def __init__(self, x):\n        self.x = x\n"
+    box += f"def drop(L, e):\n    K = list(L)\n    K.remove({item})\n"
+    send = translate(load(box + MODEL.format_map(HARMLESS | {"send": body})).M()).send
+    assert ("the list has the item exactly once" not in [one.text for one in send.obligations]) == is_found
 
 
 def test_a_global_must_not_change_through_the_state():

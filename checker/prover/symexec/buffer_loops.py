@@ -27,7 +27,9 @@ from ..smt.solver import is_valid
 from . import loop_variables, scopes, shapes
 from . import values as sym
 from .algorithm import CONTROL, ME, NUMBER, PROCESS_CONSTANTS, SENDER, STATE, locate_errors
+from .heap import map_parts
 from .item_order import HeadChoices
+from .library import bound_equality
 from .loop_variables import RESULT_PREFIX, VARIABLE_PREFIX, PartPath, recast, split_parts, symbols_in, with_parts
 from .paths import ONE_ENTRY_ADVICE, Iteration, PathInterpreter, explore_paths
 from .protocol import (
@@ -380,9 +382,36 @@ class _LoopTranslator:
             raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
         after = {c.symbol: c.value for c in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)}
         other, in_next_state = entries.freshen(), partial(smt.expand, definitions=after)
-        stays = smt.and_(in_next_state(other.test), sym.equal(other.item, sym.map_terms(other.item, in_next_state)))
+        try:
+            is_same = sym.equal(other.item, sym.map_terms(other.item, in_next_state))
+        except Unsupported:  # a part is compared by identity, so a copy must not take its place
+            contents = _as_plain_data(other.item)
+            is_same = sym.equal(contents, sym.map_terms(contents, in_next_state))
+            is_same = smt.and_(is_same, _holds_original(state, other.item))
+        stays = smt.and_(in_next_state(other.test), is_same)
         with iteration.assuming(smt.and_(other.test, smt.not_(smt.all_equal(other.bound, entries.bound)))):
             iteration.require(stays, OTHER_ENTRIES_STAY)
+
+
+def _as_plain_data(value: Value) -> Value:
+    """Return the value with tuples for its objects, and plain dicts for its Counters and defaultdicts."""
+    value = map_parts(value, lambda part, *_: _as_plain_data(part))
+    if isinstance(value, sym.SymTuple):
+        return sym.tuple_of(*value.items)
+    return replace(value) if isinstance(value, SymCollection) else value
+
+
+def _holds_original(state: Value, entry: Value) -> smt.Term:
+    """Return a formula that implies "a collection of the state holds this very entry, and none holds a copy of it"."""
+    found = [b for _, part in split_parts(state) if isinstance(part, SymCollection) for b in part.branches]
+    entries = SymCollection(object, tuple(b for b in found if sym.is_a(b.item, entry.kind)))
+
+    def may_be_copy(item: Value) -> smt.Term:
+        surely, possibly = bound_equality(item, entry)
+        return smt.and_(possibly, smt.not_(surely))
+
+    has_original = sym.any_item(entries, lambda item: bound_equality(item, entry).surely)
+    return smt.and_(has_original, smt.not_(sym.any_item(entries, may_be_copy)))
 
 
 def _is_empty_set(value: Value) -> bool:

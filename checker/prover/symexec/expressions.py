@@ -400,7 +400,7 @@ class Expressions(Mutation):
         if isinstance(owner, SymTuple) and is_dict_record(owner.kind):
             if name in vars(dict):
                 return BoundMethod(name, owner)
-        elif name == "total" and getattr(owner, "default", None):
+        elif name in ("total", "subtract") and is_counter(owner):
             return BoundMethod(name, owner)
         elif isinstance(owner, SymTuple) and name in field_names(owner.kind):
             return owner.items[field_names(owner.kind).index(name)]

@@ -44,6 +44,8 @@ class Site:
     record: type | None = None
     initial: Variables = field(default_factory=dict)
     """The value of each slot when the objects were created."""
+    constructor_path: Term | None = None
+    """While `__init__` runs, the path condition of its call. The object exists only under that condition."""
 
 
 CONSTANT = Site("a constant", -1, is_shared=True)

@@ -26,7 +26,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial, reduce
 from types import GenericAlias, MethodDescriptorType, SimpleNamespace
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from precede.models import Step
 from ..smt import terms as smt
@@ -255,7 +255,7 @@ SET_METHODS = {"union": ast.BitOr, "intersection": ast.BitAnd, "difference": ast
 APPENDING_METHODS = ("append", "extend", "add", "update")
 MUTATING_METHODS = (
     *APPENDING_METHODS, "setdefault", "discard", "remove", "pop", "popleft", "clear", "difference_update",
-    "intersection_update",
+    "intersection_update", "subtract",
 )  # fmt: skip
 """The methods that change a collection in place."""
 METHOD_ADVICE = "use append, pop(0), popleft, remove, add, discard, get, items or update, or a comprehension"
@@ -347,8 +347,17 @@ class Library(Aggregates):
         unset = (Unsupported(f"{kind.__name__}.{n} may have no value", "set it in __init__") for n in field_names(kind))
         parts = (given.get(n, sym.Unreadable(error)) for n, error in zip(field_names(kind), unset, strict=True))
         record = _make_record(kind, tuple(parts))
-        if initialise and self.call(initialise, [record := self.track(record), *args], keywords) is not None:
-            raise Unsupported(f"the constructor of {kind.__name__} returns a value", "return nothing")
+        if initialise:
+            record = self.track(record)
+            sites = [one.site for one in sym.origins_of(record)]
+            try:
+                for site in sites:
+                    site.constructor_path = self.path
+                if self.call(initialise, [record, *args], keywords) is not None:
+                    raise Unsupported(f"the constructor of {kind.__name__} returns a value", "return nothing")
+            finally:
+                for site in sites:
+                    site.constructor_path = None
         return record
 
     def _copy(self, value: Value, /) -> Value:
@@ -663,9 +672,10 @@ class Library(Aggregates):
             self.require(sym.to_bool(value), "there is a first item")
             return self.get_slice(value, smt.ONE, None)
         if name == "remove" and len(args) == 1 and isinstance(value, SymCollection) and value.kind is list:
-            twice = sym.has_several(sym.filter_branches(value, lambda item: sym.equal(item, args[0])))
-            self.require(smt.and_(sym.contains(value, args[0]), smt.not_(twice)), "the list has the item exactly once")
-            rest = sym.drop_branches(value, lambda item: sym.equal(item, args[0]))
+            has_item = sym.any_item(value, lambda item: bound_equality(item, args[0]).surely)
+            twice = sym.has_several(sym.filter_branches(value, lambda item: bound_equality(item, args[0]).possibly))
+            self.require(smt.and_(has_item, smt.not_(twice)), "the list has the item exactly once")
+            rest = sym.drop_branches(value, lambda item: bound_equality(item, args[0]).possibly)
             return replace(value, branches=rest, vector=False, padded=False)
         if len(args) == 1 and not isinstance(args[0], StarArgument):
             operands = args[0] if name in ("extend", "update") else sym.tuple_of(args[0])
@@ -683,6 +693,37 @@ class Library(Aggregates):
                 self.require(sym.contains(value, args[0]), "the dict has the key")
             return SymCollection(dict, sym.drop_branches(value, lambda item: sym.equal(item.items[0], args[0])))
         raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", METHOD_ADVICE)
+
+
+class Equality(NamedTuple):
+    """Two formulas around an equality that is not known exactly: `surely` implies it, and it implies `possibly`."""
+
+    surely: Term
+    possibly: Term
+
+
+def bound_equality(a: Value, b: Value) -> Equality:
+    """Return bounds for `a is b or a == b`, by which a list finds an item, also if parts are compared by identity.
+
+    Raises Unsupported if Python might call an `__eq__` of the user.
+    """
+    try:
+        return Equality(exact := sym.equal(a, b), exact)
+    except Unsupported:
+        require_data(both := sym.tuple_of(a, b), "compared")
+        if any(isinstance(x, SymTuple) and user_method(x.kind, "__eq__") for x in components(both)):
+            raise
+    same = smt.or_(*(
+        smt.and_(x.test, y.test, smt.all_equal(x.indexes, y.indexes))
+        for x, y in itertools.product(sym.origins_of(a), sym.origins_of(b))
+        if x.site and x.site is y.site and not x.site.is_shared and x.indexes is not None and y.indexes is not None
+    ))  # fmt: skip
+    if not (isinstance(a, SymTuple) and isinstance(b, SymTuple) and (a.kind, len(a.items)) == (b.kind, len(b.items))):
+        return Equality(same, smt.TRUE)
+    parts = list(map(bound_equality, a.items, b.items))
+    by_fields = smt.and_(*(part.surely for part in parts)) if sym.compares_fields(a) else smt.FALSE
+    is_known = sym.compares_fields(a) or a.kind.__eq__ is object.__eq__
+    return Equality(smt.or_(same, by_fields), smt.and_(*(part.possibly for part in parts if is_known)))
 
 
 def _make_getter(kind: Any, first: Value, /, *more: Value) -> Value:

@@ -76,7 +76,7 @@ class Mutation(Library):
         """Take over the slots with which a call ends. It has changed the older ones that are in `written`."""
         memory = self.memory
         for slot, value in slots.items():
-            if slot not in memory:
+            if slot not in memory or (slot in written and self.heap.sites[slot].constructor_path is self.path):
                 memory[slot] = value
             elif slot in written:
                 memory[slot] = merge_slot(self._guard, value, memory[slot])
@@ -167,7 +167,7 @@ class Mutation(Library):
                 raise Unsupported("the loop removes what other iterations add", "use a comprehension")
         if op is ast.Add and target.kind in (list, deque):
             self.set_contents(target, self.mutate(target, "extend", [operand]), "extend")
-        elif op is ast.BitOr and is_counter(target) and is_counter(operand):
+        elif is_counter(target) and is_counter(operand):
             self.set_contents(target, self.binary(op, target, operand))
         elif op is ast.BitOr and target.kind is dict:
             if is_counter(target):
@@ -199,14 +199,14 @@ class Mutation(Library):
         if name == "sort" and sym.is_a(value, list) and not args and keywords.keys() <= {"key", "reverse"}:
             self.set_contents(value, self.call(sorted, [value], keywords))
             return None
-        if name == "update" and is_counter(value) and len(args) == 1 and not keywords:
+        if name in ("update", "subtract") and is_counter(value) and len(args) == 1 and not keywords:
             is_mapping = sym.is_a(other := self.with_all_keys(self.unwrap(args[0])), dict)
             pairs = (
                 self.iterate(self.call_method(other, "items", [], {}))
                 if is_mapping
                 else self.map_items(self.iterate(other), lambda key: sym.tuple_of(key, smt.ONE))
             )
-            return self.call(_add_counts, [value, pairs], {})
+            return self.call(_add_counts, [value, pairs, smt.constant(name == "update")], {})
         if name not in MUTATING_METHODS or keywords:
             return super().call_method(value, name, args, keywords)
         if (
@@ -266,8 +266,8 @@ def _require_independent(target: Value, *operands: Value) -> None:
             raise ReadsTarget("an iterator reads the collection that it changes", "write a `for` loop, or use a list")
 
 
-def _add_counts(counter: Any, pairs: Any) -> None:
-    """Reimplement `Counter.update`, as code that the interpreter can execute."""
+def _add_counts(counter: Any, pairs: Any, is_update: bool) -> None:
+    """Reimplement `Counter.update` and `Counter.subtract`, as code that the interpreter can execute."""
     for key, count in pairs:
         assert not isinstance(count, bool)  # an empty Counter would keep it as it is
-        counter[key] += count
+        counter[key] += count if is_update else -count

@@ -28,6 +28,7 @@ from .shapes import Entries, arbitrary_value, deduplicate, infer_shape
 from .values import SETS, Branch, EnumWord, SymCollection, SymTuple, Transient, Unsupported, Value
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
+COUNTER_OPERATORS = {ast.Add: "+", ast.Sub: "-", ast.BitOr: "max", ast.BitAnd: "min"}
 ONLY_ONE = "only one item can come first"
 UNKNOWN_KEYS = "keys that were read"
 """The prefix of the predicates that stand for the keys which reading has added to a defaultdict."""
@@ -431,9 +432,9 @@ class Operators:
                 return SymCollection(a.kind, sym.filter_branches(a, lambda item: sym.contains(b, item)))
             if op is ast.Sub:
                 return SymCollection(a.kind, sym.drop_branches(a, lambda item: sym.contains(b, item)))
+        elif op in COUNTER_OPERATORS and is_counter(a) and is_counter(b):
+            return self._combine_counters(COUNTER_OPERATORS[op], a, b)
         elif op is ast.BitOr and sym.is_a(a, dict) and sym.is_a(b, dict):
-            if is_counter(a) and is_counter(b):
-                return self._counter_union(a, b)
             default = next((x.default for x in (a, b) if is_defaultdict(x)), None)
             return sym.with_default(self.merge_dicts(self.to_dict(a), self.to_dict(b)), default)
         elif op is ast.Mult:
@@ -452,11 +453,12 @@ class Operators:
         sign = ast.unparse(ast.BinOp(ast.Name(""), op(), ast.Name(""))).strip()
         raise Unsupported(f"{sign} is applied to {sym.describe(a)} and {sym.describe(b)}")
 
-    def _counter_union(self, a: SymCollection, b: SymCollection) -> SymCollection:
-        """Evaluate `a | b` for two Counters: the greater count of each key, if it is positive."""
+    def _combine_counters(self, op: str, a: SymCollection, b: SymCollection) -> SymCollection:
+        """Apply the arithmetic operation to the two counts of each key, and keep the positive results."""
+        require_one_type(self.to_set(a), self.to_set(b))
         keys, found = self.iterate(self.binary(ast.BitOr, self.to_set(a), self.to_set(b))), []
         for bound, test, key, _ in sym.branches(keys):
-            count = smt.arithmetic("max", *(sym.to_int(self.item(x, key)) for x in (a, b)))
+            count = smt.arithmetic(op, *(sym.to_int(self.item(x, key)) for x in (a, b)))
             found.append(Branch(bound, smt.and_(test, smt.lt(smt.ZERO, count)), sym.tuple_of(key, count)))
         return sym.with_default(SymCollection(dict, tuple(found), distinct=True), a.default)
 

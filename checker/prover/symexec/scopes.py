@@ -131,6 +131,7 @@ def assigned_names(nodes: Iterable[ast.AST]) -> list[str]:
     """Return the names that these nodes assign."""
     found = list(walk_scope(nodes))
     names = [n.id for n in found if isinstance(n, ast.Name) and not isinstance(n.ctx, ast.Load)]
+    names += [n.asname or n.name.partition(".")[0] for n in found if isinstance(n, ast.alias)]
     return names + [n.name for n in found if isinstance(n, ast.FunctionDef)]
 
 

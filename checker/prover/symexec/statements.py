@@ -161,6 +161,9 @@ class Statements(Expressions):
                 return smt.FALSE, []
             case ast.FunctionDef(name=name, decorator_list=[]):
                 self.bind(name, self.make_closure(node))
+            case ast.Import(aliases) | ast.ImportFrom(names=aliases, level=0):
+                for alias in aliases:
+                    self.bind(alias.asname or alias.name, _find_import(getattr(node, "module", None), alias.name))
             case ast.Assign(targets, source):
                 value = self._evaluate_assigned(targets[0], source)
                 for target in targets:
@@ -334,6 +337,15 @@ class Statements(Expressions):
 def guard_exits(test: Term, exits: list[Exit]) -> list[Exit]:
     """Add the test to the condition of each exit."""
     return [one._replace(test=smt.and_(test, one.test)) for one in exits]
+
+
+def _find_import(package: str | None, name: str) -> Value:
+    """Return what `from package import name` binds, or `import name`. The import must not have to execute a module."""
+    module = package or name
+    loaded = sys.modules.get(module)
+    if module in sys.stdlib_module_names and loaded and (not package or name in vars(loaded)):
+        return scopes.to_symbolic(vars(loaded)[name] if package else loaded)
+    raise Unsupported(f"{name} is imported in a function", "import it at the top of the file")
 
 
 def _is_stdlib(function: FunctionType) -> bool:

@@ -477,7 +477,7 @@ def equal(a: Value, b: Value) -> Term:
         return smt.eq(a, b) if a.sort == b.sort else smt.eq(to_int(a), to_int(b))
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return strings_equal(a, b)
-    if any(isinstance(x, SymTuple) and not _compares_fields(x) for x in (a, b)):
+    if any(isinstance(x, SymTuple) and not compares_fields(x) for x in (a, b)):
         raise Unsupported(
             f"{describe(a)} is compared with {describe(b)} by identity or by __eq__", "compare their fields"
         )
@@ -503,7 +503,7 @@ def equal(a: Value, b: Value) -> Term:
     raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
 
 
-def _compares_fields(record: SymTuple) -> bool:
+def compares_fields(record: SymTuple) -> bool:
     """Return whether two records of this class are equal exactly if all their attributes are."""
     kind = record.kind
     if issubclass(kind, tuple | list | KeyedRecord) or kind.__module__.startswith("precede.checker."):

@@ -24,7 +24,7 @@ from ..smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
 from ..symexec import shapes
 from ..symexec.algorithm import NUMBER, STATE
 from ..symexec.item_order import HeadChoice
-from ..symexec.operators import UNKNOWN_KEYS, is_defaultdict
+from ..symexec.operators import UNKNOWN_KEYS, default_value, is_defaultdict
 from ..symexec.shapes import (
     Cell,
     Entries,
@@ -48,6 +48,9 @@ from ..symexec.values import (
     Unsupported,
     Value,
     Words,
+    equal,
+    filter_branches,
+    to_bool,
     unpad,
 )
 
@@ -250,7 +253,7 @@ class DefinitionWriter:
         if not isinstance(value, SymCollection):
             raise Unsupported("a value has no fixed type")
         if is_defaultdict(value):
-            raise Unsupported(*DEFAULTDICT_ERROR)
+            value = _drop_defaults(value)
         if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
             if not all(_sorts_as_in_python(branch.item) for branch in value.branches):
                 raise Unsupported("TLC sorts records and sets in another order than Python", "keep them in a frozenset")
@@ -405,6 +408,20 @@ class DefinitionWriter:
             raise Unsupported(*DEFAULTDICT_ERROR)
         path = next(path for path in self.roots if f"{term.data.name}.".startswith(f"{path}."))
         return format_access(term, iter(args), path, *self.roots[path])
+
+
+def _drop_defaults(mapping: SymCollection) -> SymCollection:
+    """Return a defaultdict without the entries that merely reading it could have added, as `map_value` does."""
+    assert mapping.default
+    default = default_value(mapping.default)
+
+    def differs(entry: Value) -> Term:
+        value = entry.items[1]
+        if isinstance(value, SymCollection) and value.default:
+            return to_bool(_drop_defaults(value) if is_defaultdict(value) else value)
+        return smt.not_(equal(value, default))
+
+    return SymCollection(dict, filter_branches(mapping, differs))
 
 
 def _sorts_as_in_python(value: Value) -> bool:
