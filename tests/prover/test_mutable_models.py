@@ -2,6 +2,7 @@
 algorithms are proved, and their wrong variants get counterexamples."""
 
 import inspect
+import re
 from collections import Counter, defaultdict
 from pathlib import Path
 from random import Random
@@ -14,6 +15,7 @@ from mutating_programs import mutating_source, random_body
 from precede import prove
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
+from precede.checker.prover.invariants.network.templates import find_relations
 from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.values import Unsupported
@@ -152,7 +154,7 @@ def test_tla_refuses_a_defaultdict_that_is_only_local():
 def test_tla_leaves_out_the_entries_that_reading_adds_to_a_defaultdict():
     changes = {"matrix": "defaultdict(int)", "receive": "s['M'][p.sender] += s['M'][s['me']]"}
     model = load("from collections import defaultdict\n" + MODEL.format_map(HARMLESS | changes).replace("ROW}", "0}")).M
-    assert "# 0" in generate_module(load_model(model), "M", Bounds()).partition("M_after_receive")[2]
+    assert re.search(r"#\s+0|\b0\s+#", generate_module(load_model(model), "M", Bounds()).split("M_after_receive")[1])
     assert map_value(defaultdict(int, {1: 0, 2: 5})) == {(2, 5)}
 
 
@@ -163,6 +165,13 @@ def test_a_list_finds_an_object_by_its_identity_and_not_by_its_contents(item, is
     box += f"def drop(L, e):\n    K = list(L)\n    K.remove({item})\n"
     send = translate(load(box + MODEL.format_map(HARMLESS | {"send": body})).M()).send
     assert ("the list has the item exactly once" not in [one.text for one in send.obligations]) == is_found
+
+
+def test_an_entry_of_a_dict_is_described_by_its_key():
+    changes = {"matrix": "{}", "receive": "s['M'][p.sender] = p.message.number"}
+    model = load(MODEL.format_map(HARMLESS | changes).replace("ROW}", "0}")).M()
+    (relation,) = find_relations(translate_with_loops(model, "multicast"), ())
+    assert relation.describe(["d", "k"]) == "M of d has k"
 
 
 def test_a_global_must_not_change_through_the_state():
