@@ -9,6 +9,7 @@ from random import Random
 
 import pytest
 
+import holdback_queue
 import provable_mutable
 from cpython_comparison import compare_function, load
 from mutating_programs import mutating_source, random_body
@@ -17,7 +18,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.prover.invariants.network.templates import find_relations
 from precede.checker.prover.symexec.algorithm import translate_direct
-from precede.checker.prover.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.symexec.buffer_loops import OTHER_ENTRIES_STAY, translate_with_loops
 from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.prover.tla_codegen.modules import generate_module
 from precede.checker.tlc.state_mappings import map_value
@@ -172,6 +173,14 @@ def test_an_entry_of_a_dict_is_described_by_its_key():
     model = load(MODEL.format_map(HARMLESS | changes).replace("ROW}", "0}")).M()
     (relation,) = find_relations(translate_with_loops(model, "multicast"), ())
     assert relation.describe(["d", "k"]) == "M of d has k"
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("change", ["", "; r.pending = list(r.pending)", "; r.pending = copy.deepcopy(r.pending)"])
+def test_an_inner_loop_must_not_replace_the_other_entries_by_copies(change):
+    source = inspect.getsource(holdback_queue).replace("r.pending.remove(p)", "r.pending.remove(p)" + change)
+    (loop,) = translate(load("import copy\n" + source).Alg()).loops
+    assert (OTHER_ENTRIES_STAY in [one.text for one in loop.obligations]) == ("deepcopy" in change)
 
 
 def test_a_global_must_not_change_through_the_state():
