@@ -14,7 +14,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.diagram import chart_of, draw_text
-from precede.checker.core.report import format_table
+from precede.checker.core.report import fit_lines, format_table, output_width
 from precede.checker.core.result import JobResult
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.parser import parse_trace
@@ -185,24 +185,38 @@ def format_summary_row(document: Document) -> list[str]:
 
 
 def format_report(result: AuditOutcome, verbose: bool = False) -> Iterable[Text]:
-    """Yield the lines of the report: the headline, the summary table, each execution's details, and the input read."""
+    """Return the report: the headline, the diagram, the summary table, each execution's details, and the input read.
+
+    The lines of a violation are wrapped to the width of the output.
+    """
+    lines = _report_lines(result, verbose)
+    return fit_lines(lines) if result.exit_code == VIOLATED else lines
+
+
+def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     style = {VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(result.exit_code, "green")
     yield Text(format_headline(result), style=style)
+    if trace := headline_trace(result):
+        yield from (Text(), *draw_text(chart_of(trace)))
     yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(result)[:MAX_SHOWN])
     if result.key_field and not any("--key" in doubt for doubt in result.doubts[:1]):
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
     if unread := [note.removeprefix("left out: ") for note in result.notes if note.startswith("left out: ")]:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
         yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
-    if trace := headline_trace(result):
-        yield from (Text(), *draw_text(chart_of(trace)))
     documents = sort_worst_first(result)[:MAX_SHOWN]
     rows: list[list[Any]] = [format_summary_row(document) for document in documents]
     for row, document in zip(rows, documents, strict=True):
         row[-1] = Text(row[-1], style=VERDICT_STYLES.get(document["verdict"], "bold red"))
     if rows:
         yield Text()
-        yield from format_table([COLUMNS, *rows], right=[1, 2, 3, 4, 5])
+        table = format_table([COLUMNS, *rows], right=[1, 2, 3, 4, 5])
+        if result.exit_code == VIOLATED and max(line.cell_len for line in table) > output_width():
+            heading, *counts = format_table([row[:-1] for row in (COLUMNS, *rows)], right=[1, 2, 3, 4, 5])
+            table = [heading]
+            for line, row in zip(counts, rows, strict=True):
+                table += [line, Text.assemble("    ", row[-1])]
+        yield from table
     if result.executions > MAX_SHOWN:
         counts = (f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count)
         yield Text(f"  ... in all {', '.join(counts)}")

@@ -49,7 +49,7 @@ Cell = str | Text
 WIDTH = 80
 MAX_WIDTH = 120
 
-
+ENDS_IN_COMMAND = re.compile(r"(.*?(?::|; run)) (precede (?:audit|check) .*)")
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
 
@@ -89,14 +89,19 @@ def wrap_text(text: str, width: int) -> list[str]:
 
 
 def fit_lines(lines: Iterable[Cell], hang: int = 2) -> list[Text]:
-    """Wrap the lines that are wider than the output, and indent their continuations by `hang` more cells."""
+    """Wrap the lines that are wider than the output, and indent their continuations by `hang` more cells.
+
+    A command at the end of such a line gets a line of its own, and is never broken.
+    """
     width, fitted = output_width(), []
     for line in (part for cell in lines for part in (map(Text, cell.split("\n")) if isinstance(cell, str) else [cell])):
         if line.cell_len <= width:
             fitted.append(line)
             continue
         indent = min(len(line.plain) - len(line.plain.lstrip()), width // 4)
-        parts = wrap_text(line.plain.lstrip(), width - indent - hang)
+        text = line.plain.lstrip()
+        prose, *command = match.groups() if (match := ENDS_IN_COMMAND.fullmatch(text)) else (text,)
+        parts = [*wrap_text(prose, width - indent - hang), *command]
         fitted += [Text(" " * (indent + hang * bool(i)) + part, style=line.style) for i, part in enumerate(parts)]
     return fitted
 
@@ -148,7 +153,7 @@ def unchecked_order_suffix(names: Iterable[str]) -> str:
 
 
 def warning_lines(warnings: Iterable[str]) -> list[Text]:
-    """Format the warnings that are printed directly under a verdict."""
+    """Format the warnings that limit a verdict."""
     return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
 
 
@@ -220,10 +225,13 @@ def result_lines(
 def arrange_report(
     heading: Cell, verdict: Sequence[Cell], run: Sequence[Text], summary: Sequence[Cell] = ()
 ) -> list[Text]:
-    """Put the parts of a report in order. With a counterexample (`run`), the verdict and the run come first."""
+    """Put the parts of a report in order. `verdict` is the verdict, followed by its warnings and notices.
+
+    With a counterexample (`run`), the verdict and the run come first, and the notices follow the heading.
+    """
     if not run:
         return [Text(line) if isinstance(line, str) else line for line in (heading, *verdict, *summary)]
-    return [*fit_lines(verdict), *run, *fit_lines(["", heading, *summary])]
+    return [*fit_lines(verdict[:1]), *run, *fit_lines(["", heading, *verdict[1:], *summary])]
 
 
 def credit_title(title: str, status: str) -> str:

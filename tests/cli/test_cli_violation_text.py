@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 import subprocess
 import sys
@@ -31,6 +32,37 @@ def test_the_parts_of_a_violation_come_in_order_and_fit_80_columns(capsys):
     places = [text.index(part) for part in parts]
     assert places == sorted(places) and places[0] == 0 and text.endswith("--open\n")
     assert max(map(len, text.splitlines())) <= 80
+
+
+def test_a_bar_ends_when_its_message_need_not_wait_any_longer(capsys):
+    lines = printed("check ks --reading KS-2a --sends 3", capsys).splitlines()
+    bars = [line.count("▒") for line in lines if "┃" in line]
+    assert bars == [0, 0, 1, 2, 2, 1, 1, 1, 1, 1]  # step 3 delivers 1.1 at process 2; at process 3, 1.2 waits on
+    assert any(line.endswith("still in transit: 1.1, 1.2") for line in lines)
+
+
+def test_notices_follow_the_run_and_keep_their_commands_whole(capsys):
+    text = printed("check ks-lookahead --reading KS-3a --property CausalOrder", capsys)
+    verdict, sentence, diagram, *_ = text.split("\n\n")
+    assert verdict.endswith("self-addressed messages") and "although" in sentence and "✗" in diagram
+    assert "\nreading: KS-2b" in text and "\n  precede check ks-lookahead --reading KS-2a\n" in text
+    assert max(map(len, text.splitlines())) <= 80
+
+
+def test_a_violated_log_has_a_diagram_and_fits_80_columns(capsys, monkeypatch, tmp_path):
+    events = [("shop", "publish", "order 17"), ("billing", "consume", "order 17"), ("billing", "publish", "invoice 18")]
+    events += [("mail", "consume", "invoice 18"), ("mail", "consume", "order 17")]
+    lines = [json.dumps(dict(zip(("service", "op", "id"), event, strict=True))) for event in events]
+    (tmp_path / "shop.txt").write_text("\n".join(lines))
+    monkeypatch.chdir(tmp_path)
+    text = printed("audit shop.txt", capsys)
+    assert "too early: before order 17" in text.split("\n\n")[1] and "FIFO, not causally ordered" in text
+    assert max(map(len, text.splitlines())) <= 80
+
+
+@pytest.mark.sweep
+def test_a_refuted_proof_has_a_diagram(capsys):
+    assert "too early: before 1.1" in printed("prove rst --reading RST-1b", capsys).split("\n\n")[2]
 
 
 @pytest.mark.parametrize("detail", ["Initial states", "RST-2a", "light pasts"])

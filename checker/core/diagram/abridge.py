@@ -73,6 +73,9 @@ def limit_rows(chart: Chart, limit: int) -> Chart:
     def move(row: int | None) -> int | None:
         return None if row is None else index.get(row)
 
-    arrows = [replace(a, sent=move(a.sent), ended=move(a.ended), waits_from=move(a.waits_from)) for a in chart.arrows]
+    arrows = [
+        replace(a, sent=move(a.sent), ended=move(a.ended), waits_from=move(a.waits_from), released=move(a.released))
+        for a in chart.arrows
+    ]
     waits = [replace(wait, start=index[wait.start], end=move(wait.end)) for wait in chart.waits]
     return Chart(chart.columns, rows, arrows, waits, move(chart.loop))

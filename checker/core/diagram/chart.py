@@ -32,8 +32,9 @@ class Arrow:
     """One packet from column `source` to column `target`; a multicast is several arrows with the same row and label.
 
     It is sent in row `sent` (None: before the first row), and received or `lost` in row `ended` (None: never). From row
-    `waits_from` on it has arrived but must wait. A duplicate branches off the arrow with index `copy_of`. Control
-    messages are dashed. A `highlighted` arrow is part of the violation: it is coloured, and is the last to be left out.
+    `waits_from` on it has arrived but must wait, up to row `released` (None: as long as it is in transit). A duplicate
+    branches off the arrow with index `copy_of`. Control messages are dashed. A `highlighted` arrow is part of the
+    violation: it is coloured, and is the last to be left out.
     """
 
     source: int
@@ -46,6 +47,7 @@ class Arrow:
     waits_from: int | None = None
     lost: bool = False
     copy_of: int | None = None
+    released: int | None = None
 
 
 @dataclass(frozen=True)

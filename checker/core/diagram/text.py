@@ -104,6 +104,7 @@ class _Painter:
         self.sent, self.ended, self.arrived = (
             _group(getattr(arrow, name) for arrow in chart.arrows) for name in ("sent", "ended", "waits_from")
         )
+        self.released = _group(arrow.released for arrow in chart.arrows)
         self.wait_starts = _group(wait.start for wait in chart.waits)
         self.wait_ends = _group(wait.end for wait in chart.waits)
 
@@ -179,6 +180,9 @@ class _Painter:
             if row.number != OMITTED:
                 text = f"{arrows[i].label or 'a message'} waits at {self.chart.columns[arrows[i].target]}"
                 self._emit([self._blank()], "", [(text, WAITING)])
+        for i in self.released[index]:
+            if arrows[i].ended != index:
+                self._occupy_lane(i)
         if note and row.mark != "wrong":
             self._emit([self._blank()], "", note)
 
@@ -266,7 +270,7 @@ class _Painter:
         groups: dict[tuple[bool, str], list[tuple[str, int | None]]] = defaultdict(list)
         for i in self.ended[None]:
             arrow = self.chart.arrows[i]
-            state = "still in transit" if arrow.waits_from is None else "still waiting"
+            state = "still in transit" if arrow.waits_from is None or arrow.released is not None else "still waiting"
             groups[not arrow.highlighted, state].append((arrow.label, self.geometry.arrows.get(i)))
         for i in self.wait_ends[None]:
             wait = self.chart.waits[i]

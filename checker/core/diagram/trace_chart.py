@@ -30,6 +30,7 @@ def chart_of(trace: Trace) -> Chart:
             waits_from=life.waits_after,
             lost=life.is_lost,
             copy_of=None if life.copied_from is None else index[life.copied_from],
+            released=life.released,
         )
         for life in lifetimes
     ]

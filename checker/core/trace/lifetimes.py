@@ -18,7 +18,8 @@ class PacketLifetime:
     """The steps in which one packet is sent, first waits, and ends. Steps count from 0; None means never.
 
     `waits_after` is the step after which it first had to wait, and `ended` the step that received or lost it. For a
-    duplicate, `copied_from` is the number of the original packet.
+    duplicate, `copied_from` is the number of the original packet. `released` is the step that ended its last wait, if
+    the packet stayed in transit after it.
     """
 
     packet: TracePacket
@@ -27,6 +28,7 @@ class PacketLifetime:
     ended: int | None
     is_lost: bool
     copied_from: int | None
+    released: int | None = None
 
 
 @dataclass(frozen=True)
@@ -46,6 +48,8 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
     """
     ended: dict[int, tuple[int, bool]] = {}
     waits: dict[int, int] = {}
+    released: dict[int, int] = {}
+    refused: set[int] = set()
     under_way: list[TracePacket] = []
     for i, step in enumerate(trace.steps):
         if step.taken is not None and step.kind != "duplicate":
@@ -53,7 +57,10 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
         ended.update(dict.fromkeys(step.cut, (i, True)))
         ended.update({packet.number: (i, False) for packet in step.packets if packet.met})
         under_way = [p for p in (*under_way, *step.packets) if p.number not in ended and p.number not in waits]
-        refused = {waiting.packet for waiting in step.waiting}
+        refused_before, refused = refused, {waiting.packet for waiting in step.waiting}
+        released.update({number: i for number in refused_before if number in waits and number not in ended})
+        for number in refused:
+            released.pop(number, None)
         occupied = set()
         for packet in under_way:
             if packet.number in refused and (packet.sender, packet.to) not in occupied:
@@ -68,6 +75,7 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
             ended=ended[packet.number][0] if packet.number in ended else None,
             is_lost=packet.number in ended and ended[packet.number][1],
             copied_from=step.taken if step.kind == "duplicate" else None,
+            released=released.get(packet.number),
         )
         for i, step in enumerate(trace.steps)
         for packet in step.packets
