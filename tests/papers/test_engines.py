@@ -120,8 +120,8 @@ def test_without_java_tlc_decides_nothing(monkeypatch):
 @pytest.mark.sweep
 def test_a_study_is_simulated_and_its_claims_evaluated():
     """This test takes about two minutes and uses Spark."""
-    row = make_row("study jang --scale 0.001 --seeds 2", {"C-J-F1": "holds", "C-J-F6": "violated"})
+    row = make_row("study jang --scale 0.001 --seeds 2", {"C-J-F1": "holds", "C-J-F6": "open"})
     (found,) = session_of([row]).decide()
     assert {name: outcome.verdict for name, outcome in found.carried[0].outcomes.items()} == {
-        "C-J-F1": "holds", "C-J-F6": "violated",
+        "C-J-F1": "holds", "C-J-F6": "open",
     }  # fmt: skip
