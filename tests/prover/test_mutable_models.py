@@ -29,6 +29,7 @@ NATURAL = {
 }
 SETS = "G = defaultdict(set)\nG[j].add(j)\n"
 EXACT = [
+    "T = {k: frozenset({k, i}) for k in D}\nreturn any(x > j for x in T.get(j, ())), {x for x in T.get(i, [])}",
     "K = L = list(V)\nK[i - 1] = 9\nreturn L",
     "L = list(V)\nsame(L)[i - 1] = 9\nreturn L, bump(L, j), L",
     "def g(X): return [X]\nL = list(V)\nK = g(L)\nL[i - 1] = 9\nreturn K",

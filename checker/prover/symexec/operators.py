@@ -178,6 +178,8 @@ class Operators:
     def iterate(self, value: Value, kind: Any = tuple) -> Value:
         """Return the result of iterating as a collection of type `kind`, each item as often as Python yields it."""
         found = self.members(value)
+        if found.kind is sym.Mixed and found.iterates_as_set:
+            found = SymCollection(frozenset, found.branches)
         if found.kind is sym.Mixed:
             raise Unsupported("a collection of varying type is iterated", "give it the same type in all cases")
         return replace(deduplicate(found, self.require) if found.kind in SETS else found, kind=kind)

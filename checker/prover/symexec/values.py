@@ -191,6 +191,8 @@ class SymCollection:
     """Whether it has one branch, whose items are sorted by its bound variables, whatever their own values."""
     padded: bool = False
     """Whether it has n + 1 items, so that a process is an index: one branch for item 0, and one as for a vector."""
+    iterates_as_set: bool = False
+    """For the kind `Mixed`: whether each case is a set or is empty, as with `sets.get(key, ())`."""
     origins: tuple[Origin, ...] = field(default=(), init=False, compare=False, repr=False)
     default: Default | None = field(default=None, init=False, repr=False)
     """Set for a Counter or a defaultdict, whose `kind` is dict. `replace` leaves this out, as `dict(...)` does."""
@@ -563,7 +565,8 @@ def _merge_contents(test: Term, a: Value, b: Value) -> Value:
     if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict, deque) and is_a(b, a.kind)):
         union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
         if a.kind is not b.kind:
-            return SymCollection(Mixed, union)
+            as_set = all(x.kind in SETS or (isinstance(x, SymTuple) and not x.items) for x in (a, b))
+            return SymCollection(Mixed, union, iterates_as_set=as_set)
         ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
         return SymCollection(a.kind, union, ordered=is_ordered(a) and is_ordered(b), ascending=ascending)
     what = f"a value is {describe(a)} in one case and {describe(b)} in another"
