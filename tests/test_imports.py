@@ -52,7 +52,7 @@ def test_no_dynamic_import_goes_around_the_layers():
     dynamic = re.compile(r"\b(import_module|__import__)\(")
     assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
         "precede.models.catalog", "api", "entrance", "support.compat", "support.native.parallel_compiler",
-        "core.programs.injected.precede_host", "core.programs.injected.sitecustomize",
+        "core.programs.injected.precede_host", "core.programs.injected.sitecustomize", "core.replicas.wrappers.runner",
     }  # fmt: skip
 
 

@@ -224,7 +224,7 @@ def test_the_json_has_the_declared_fields(stored):
     document = stored.as_json()
     top = {name for name in ASSUMPTIONS.fields if "." not in name}
     in_cell = {name.removeprefix("cells[].") for name in ASSUMPTIONS.fields if name.startswith("cells[].")}
-    assert set(document) == top | {"format", "version"}
+    assert set(document) == top - {"needs"} | {"format", "version"}  # only a replica has "needs"
     for cell in document["cells"]:
         assert set(cell) | {f"bound.{name}" for name in cell["bound"]} == in_cell
 

@@ -187,7 +187,8 @@ def test_the_command_prints_writes_and_traces_a_difference(capsys, tmp_path):
         for name in path.split("."):
             value = value[name]
         below = {field.removeprefix(f"{path}.") for field in formats.COMPARE.fields if field.startswith(f"{path}.")}
-        assert set(value) == {name for name in below if "." not in name}, path
+        absent = {"partial_sends"}  # while sends are atomic
+        assert set(value) == {name for name in below if "." not in name} - absent, path
     assert document["facts"] is None
     steps = document["deliveries"]["more_b"]["steps"]
     assert len(steps) == 3 and steps[-1] == "receive 1.2 at 3"

@@ -61,7 +61,12 @@ def tables(tmp_path_factory):
 @pytest.mark.parametrize(
     ("function", "command", "only_command", "only_function"),
     [
-        (tlc, cli.commands["tlc"], {"all", "scenario", "duplicate", "lose", "crash", "restart"}, set()),
+        (
+            tlc,
+            cli.commands["tlc"],
+            {"all", "scenario", "duplicate", "lose", "crash", "restart", "partial_sends"},
+            set(),
+        ),
         (audit, cli.commands["audit"], {"html"}, {"spark", "on_line"}),
         (simulate, cli.commands["study"].commands["simulate"], set(), set()),
         (explore, cli.commands["explore"], set(), {"spark"}),

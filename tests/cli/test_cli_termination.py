@@ -92,10 +92,10 @@ def test_a_generator_exit_anywhere_else_is_one_line(ending, capsys, where, code)
     assert capsys.readouterr().err.count("\n") == 1
 
 
-@pytest.mark.parametrize(("method", "code"), [("__hash__", 75), ("__eq__", 12), ("__repr__", 12)])
-def test_an_exception_in_hash_is_an_error_but_in_eq_or_repr_is_harmless(tmp_path, capsys, method, code):
-    """The checker never calls a user's `__eq__` and tolerates a failing `__repr__`. Those models get the verdict of
-    their base class `Null`, which violates causal order (exit code 12)."""
+@pytest.mark.parametrize("method", ["__hash__", "__eq__", "__repr__"])
+def test_an_exception_in_hash_eq_or_repr_is_harmless(tmp_path, capsys, method):
+    """States need not be hashable, the checker never calls a user's `__eq__`, and it tolerates a failing `__repr__`.
+    The models get the verdict of their base class `Null`, which violates causal order (exit code 12)."""
     path = tmp_path / f"{method}.py"
     path.write_text(
         "from precede.models.null import Null\n"
@@ -111,8 +111,8 @@ def test_an_exception_in_hash_is_an_error_but_in_eq_or_repr_is_harmless(tmp_path
         "        step = super().send(state, message)\n"
         "        return step._replace(packets=tuple(p._replace(sender=message.sender) for p in step.packets))\n"
     )
-    assert run(["check", f"{path}:Mine", "--sends", "2", "--property", "CausalOrder"]) == code
-    assert capsys.readouterr().err.count("\n") == (code == 75)
+    assert run(["check", f"{path}:Mine", "--sends", "2", "--property", "CausalOrder"]) == 12
+    assert capsys.readouterr().err == ""
 
 
 def test_compare_blames_an_error_on_the_model_that_raised_it(ending, capsys):

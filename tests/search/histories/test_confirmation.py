@@ -230,7 +230,7 @@ def test_an_error_in_an_unreachable_call_is_not_blamed_on_the_model(
     assert "the other copy" in (said := capsys.readouterr().err) and "may not occur in any real run" in said
     assert run([*asked, "--engine", "states"]) == 0
     capsys.readouterr()
-    assert run(asked) == 0
+    assert run([*asked, "-v"]) == 0
     assert "failed on a step that may not occur in any real run" in capsys.readouterr().out
 
 
