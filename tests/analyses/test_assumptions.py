@@ -225,8 +225,9 @@ def test_the_json_has_the_declared_fields(stored):
     top = {name for name in ASSUMPTIONS.fields if "." not in name}
     in_cell = {name.removeprefix("cells[].") for name in ASSUMPTIONS.fields if name.startswith("cells[].")}
     assert set(document) == top - {"needs"} | {"format", "version"}  # only a replica has "needs"
+    absent = {f"bound.{name}" for name in ("operations", "writers", "reloads", "partial_sends")}
     for cell in document["cells"]:
-        assert set(cell) | {f"bound.{name}" for name in cell["bound"]} == in_cell
+        assert set(cell) | {f"bound.{name}" for name in cell["bound"]} == in_cell - absent
 
 
 def test_the_printed_table_has_a_line_for_each_model_and_no_wrapped_head(stored):

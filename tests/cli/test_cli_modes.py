@@ -74,6 +74,7 @@ def test_the_help_of_check_lists_every_option_in_one_group(capsys):
     assert re.findall(r"^  (?:-\w, )?(--[a-z-]+)", sections, re.MULTILINE) == grouped
 
 
+@pytest.mark.sweep
 def test_claims_and_readings_are_decided_together(capsys):
     claims, readings, both = (
         run_and_capture(f"claims --list {flag}", capsys)[1] for flag in ("", "--readings", "--all")

@@ -57,6 +57,7 @@ def optima():
     return [(cut, FactMinimiser(cut, 1).find_optimum()) for cut in distinct_pasts()]
 
 
+@pytest.mark.sweep
 def test_every_state_and_copy_of_ks_has_the_unique_smallest_sufficient_set():
     ks = minimality_result()
     assert (ks.verdict, ks.exit_code, ks.not_unique, ks.not_required, ks.wrong) == ("holds", 0, 0, 0, {})

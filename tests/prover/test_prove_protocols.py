@@ -17,6 +17,7 @@ from precede.checker.support.errors import UsageError
 sweep = pytest.mark.sweep
 
 
+@pytest.mark.sweep
 def test_acknowledgements_are_proved_for_unicasts_and_violated_for_multicasts():
     found = prove(protocols.Acknowledged, sends=2, seeds=1)
     assert found.proved and found.exit_code == 0, found

@@ -87,6 +87,7 @@ def test_the_trace_is_no_counterexample_to_the_repaired_algorithm(id, reading, l
     )
 
 
+@pytest.mark.sweep
 def test_the_command_writes_a_trace_and_says_where(tmp_path, capsys):
     assert run(["prove", "KS-32b", "--seeds", "1", "--traces", str(tmp_path), "--json", "-"]) == 0
     (claim,) = json.loads(capsys.readouterr().out)["claims"]

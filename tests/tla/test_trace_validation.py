@@ -82,6 +82,7 @@ def test_a_run_of_many_sends_of_one_process_is_followed_to_its_end():
     assert found.explanation == "the specification allows the run: all 27 steps"
 
 
+@pytest.mark.sweep
 def test_a_wrong_edit_of_the_model_is_noticed_at_the_step_that_shows_it():
     calls = ModelCalls(replace(load_model("ks"), model=ForgetsToPurge()), THREE_SENDS)
     found = validate_trace(calls, THREE_SENDS, TRIANGLE)

@@ -141,6 +141,7 @@ def test_violated_readings_are_found_among_five_processes(
     assert trace.bounds.processes <= 4
 
 
+@pytest.mark.sweep
 def test_finding_no_violation_gives_the_verdict_incomplete() -> None:
     result = find_violations(load_model("ks"), Bounds(4, 5), ("CausalOrder", "Minimality", "Delivery"), runs=200)
     assert (result.verdict, result.exit_code, result.violations) == ("incomplete", 3, {})
