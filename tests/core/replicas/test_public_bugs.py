@@ -110,6 +110,12 @@ def test_a_reload_keeps_the_updates_that_wait_for_others(package):
 
 CASES = Path(__file__).parents[2] / "cases" / "libraries"
 SCRIPTS = [
+    (
+        "@automerge/automerge@3.5.0",
+        "automerge_joined_values.cjs",
+        1,
+        "writer: a reader: ab reader after save and load: a",
+    ),
     ("pycrdt==0.14.13", "pycrdt_lost_text.py", 1, "writer: ab, reader: a"),
     ("@collabs/collabs@0.13.4", "collabs_early_message.mjs", 1, "writer: ab, reader: a"),
     ("ywasm@0.18.3", "ywasm_lost_delete.cjs", 1, 'writer: {}, reader: {"key":"value"}'),
