@@ -212,9 +212,9 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
         yield Text()
         table = format_table([COLUMNS, *rows], right=[1, 2, 3, 4, 5])
         if result.exit_code == VIOLATED and max(line.cell_len for line in table) > output_width():
-            heading, *counts = format_table([row[:-1] for row in (COLUMNS, *rows)], right=[1, 2, 3, 4, 5])
+            heading, *count_lines = format_table([row[:-1] for row in (COLUMNS, *rows)], right=[1, 2, 3, 4, 5])
             table = [heading]
-            for line, row in zip(counts, rows, strict=True):
+            for line, row in zip(count_lines, rows, strict=True):
                 table += [line, Text.assemble("    ", row[-1])]
         yield from table
     if result.executions > MAX_SHOWN:

@@ -97,7 +97,7 @@ def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> It
             def words(names: Sequence[str], slot: Slot = slot, shape: Entries | None = shape) -> str:
                 if shape is None or shape.item is None:
                     return f"{slot.describe(names[1:])} holds at {names[0]}"
-                key = shape.item.parts[0] if shape.kind is dict else shape.item
+                key = shape.item.parts[0] if shape.kind is dict and isinstance(shape.item, Fields) else shape.item
                 entry = "an entry" if set(names[1:]) == {"_"} else _format_entry(key, names[1:])
                 return f"{slot.text.partition(' has ')[0]} of {names[0]} has {entry}"
 
