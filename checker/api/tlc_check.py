@@ -39,16 +39,10 @@ RULES: dict[str, Rule] = {
 
 
 @dataclass(frozen=True, kw_only=True)
-class TlcOptions(ProblemOptions):
-    """The options of `precede tlc MODEL`. Raises UsageError for a value out of range, or for options that conflict."""
+class RunOptions:
+    """The options that say how TLC runs, for a model as for a specification."""
 
-    generate: bool = False
-    spec: str | Path | None = None
-    write_spec: str | Path | None = None
     workers: int = 1
-    states: bool = False
-    temporal: bool = False
-    symmetry: bool = False
     coverage: bool = False
     simulate: int | None = None
     depth: int | None = None
@@ -59,7 +53,25 @@ class TlcOptions(ProblemOptions):
     jar: str | Path | None = None
 
     def __post_init__(self) -> None:
-        _validate(self)
+        validate(self, RULES)
+        for name in ("depth", "seed"):
+            if self.simulate is None and getattr(self, name) is not None:
+                raise UsageError(f"--{name} {getattr(self, name)}: it is about --simulate, the random walks")
+
+
+@dataclass(frozen=True, kw_only=True)
+class TlcOptions(RunOptions, ProblemOptions):
+    """The options of `precede tlc MODEL`. Raises UsageError for a value out of range, or for options that conflict."""
+
+    generate: bool = False
+    spec: str | Path | None = None
+    write_spec: str | Path | None = None
+    states: bool = False
+    temporal: bool = False
+    symmetry: bool = False
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
         for name in ("temporal", "symmetry", "states"):
             if self.simulate is not None and getattr(self, name):
                 raise UsageError(f"--{name} and --simulate exclude each other: random walks are finite samples")
@@ -70,7 +82,7 @@ class TlcOptions(ProblemOptions):
 
 
 @dataclass(frozen=True, kw_only=True)
-class SpecOptions:
+class SpecOptions(RunOptions):
     """The options of `precede tlc FILE.tla`. Raises UsageError for a value out of range."""
 
     file: str | Path
@@ -83,27 +95,11 @@ class SpecOptions:
     messages: str | None = None
     sender: str | None = None
     receiver: str | None = None
-    workers: int = 1
-    coverage: bool = False
-    simulate: int | None = None
-    depth: int | None = None
-    seed: int | None = None
-    time_limit: float | None = None
-    memory_limit: int | None = None
-    trace: str | Path | None = None
-    jar: str | Path | None = None
 
     def __post_init__(self) -> None:
-        _validate(self)
+        super().__post_init__()
         if not all(isinstance(formula, str) for formula in (*self.invariant, *self.properties)):
             raise UsageError("an invariant or property of a specification is the name of a definition, or TLA+ text")
-
-
-def _validate(options: TlcOptions | SpecOptions) -> None:
-    validate(options, RULES)
-    for name in ("depth", "seed"):
-        if options.simulate is None and getattr(options, name) is not None:
-            raise UsageError(f"--{name} {getattr(options, name)}: it is about --simulate, the random walks")
 
 
 def _find_specification(model: object) -> Path | None:
