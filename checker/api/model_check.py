@@ -25,6 +25,7 @@ from precede.checker.core.problem import (
     SearchOptions,
 )
 from precede.checker.support.errors import PrecedeError, UsageError
+from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, text_callback
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.models import Model
@@ -54,7 +55,7 @@ _COMMON = {"model", "processes", "sends", "dests", "channel", "settings", "readi
 _SYSTEM = _COMMON | {"groups", "self_addressed"}
 _ANY_RUN = _COMMON | (PROBLEM_FIELDS - {"properties", "scenario"})
 _PROGRAM = {"program", "timers", "answer_limit", "atomic"}
-_LIMITS = {"max_states", "memory_limit"}
+_LIMITS = {"max_states", "memory_limit", "workers"}
 ACCEPTED = {
     Mode.SILENCE: _SYSTEM | _LIMITS | {"silence"},
     Mode.SIZES: _ANY_RUN | _PROGRAM | _LIMITS | {"sizes", "merge_states"},
@@ -63,12 +64,14 @@ ACCEPTED = {
 }
 """The fields that each special mode uses. It refuses the others, so that no option is silently ignored."""
 ONLY_IN = {"steps": Mode.Z3, "runs": Mode.DIRECTED}
+MAX_WORKERS = 256
 
 RULES: dict[str, Rule] = {
     **PROBLEM_RULES,
     **dict.fromkeys(("timers", "silence"), Integer()),  # `build_program` and `measure_starvation` check the ranges
     **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
     "steps": Integer(1, MAX_STEPS),
+    "workers": Integer(1, MAX_WORKERS),
     **dict.fromkeys(("writers", "reloads"), Integer()),  # `ReplicaBounds` checks the ranges
     "channel": (*CHANNELS, "causal"),
     "seed": SEED,
@@ -118,6 +121,7 @@ class CheckOptions(ProblemOptions):
     max_states: int | None = None
     time_limit: float | None = None
     memory_limit: int | None = None
+    workers: int | None = None
 
     def __post_init__(self) -> None:
         mode = self.mode
@@ -203,12 +207,13 @@ class CheckOptions(ProblemOptions):
                 self.engine, self.search, keep, self.symmetry, self.seed, self.walks, self.assume_symmetry
             )
             problem = replace(problem, search=search)
-        return replace(problem, limits=Limits(self.max_states, self.time_limit, self.memory_limit))
+        limits = Limits(self.max_states, self.time_limit, self.memory_limit, workers=self.workers)
+        return replace(problem, limits=limits)
 
 
 def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Report:
     """Run the mode that the options select, and show `progress` if given. Raises a PrecedeError for a mistake."""
-    with options.program_model or nullcontext():
+    with use_workers(options.workers), options.program_model or nullcontext():
         if replica_options := options.select_replica():
             from .replica_check import run_replica_check
 
@@ -324,6 +329,7 @@ def check(
     max_states: int | None = None,
     time_limit: float | None = None,
     memory_limit: int | None = None,
+    workers: int | None = None,
     trace: str | Path | None = None,
 ) -> Checked:
     """Explore every run of a model within a bound and check its properties.

@@ -46,6 +46,7 @@ class ReplicaOptions:
     max_states: int | None = None
     time_limit: float | None = None
     memory_limit: int | None = None
+    workers: int | None = None
 
     @classmethod
     def from_fields(cls, subject: Program | ReplicaClass, given: Mapping[str, Any]) -> ReplicaOptions:
@@ -70,7 +71,7 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
     """Explore every run of a replica within the bounds. Raises a PrecedeError for a mistake."""
     text_callback(progress)(STARTING)
     with options.open_problem() as problem:
-        limits = Limits(options.max_states, options.time_limit, options.memory_limit)
+        limits = Limits(options.max_states, options.time_limit, options.memory_limit, workers=options.workers)
         return replace(check_replicas(problem, limits, progress), verbose=options.verbose)
 
 

@@ -41,6 +41,9 @@ check_options = apply_options(
                  help="Seed of --search random and directed."),
     click.option("--walks", default=CheckOptions.walks, show_default=True, metavar="N",
                  help="The number of runs that --search random tries."),
+    click.option("--workers", type=int, metavar="N",
+                 help="Use at most N processors; with --program, run at most N instances of it. The result is the "
+                      "same for every N.  [default: all]"),
     limit_options,
     click.option("--sizes", is_flag=True,
                  help="Instead of checking properties, measure the control information of every distinct packet: in "

@@ -14,7 +14,7 @@ from typing import Any
 from precede.checker.support.clock import paused_for, search_time
 from precede.checker.support.errors import Stop
 from precede.checker.support.hooks import notify
-from precede.checker.support.portable import available_signals, current_memory, is_alarm_set, set_alarm
+from precede.checker.support.portable import available_signals, current_memory, is_alarm_set, set_alarm, worker_count
 from precede.checker.support.progress import Progress
 from precede.checker.support.progress import counted as counted
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
@@ -32,6 +32,13 @@ class Limits:
     """The part of `seconds` that earlier searches for the same problem have used."""
     is_nested: bool = False
     """Whether this search runs inside another one, which keeps handling the signals."""
+    workers: int | None = None
+    """How many processors the search may keep busy. None: as many as the enclosing check, by default all."""
+
+    @property
+    def worker_count(self) -> int:
+        """The number of processes or threads that may work at once, the calling thread included."""
+        return self.workers or worker_count()
 
 
 GRACE_SECONDS = 2.0

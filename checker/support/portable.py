@@ -10,15 +10,55 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
 
 def cpu_count() -> int:
-    """Return the number of processors that this process may use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    """Return the number of processors that this process may use, given its affinity and its container's quota."""
+    count = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return min(count, cpu_quota() or count)
+
+
+@cache
+def cpu_quota(root: Path = Path("/sys/fs/cgroup"), membership: Path = Path("/proc/self/cgroup")) -> int | None:
+    """Return the smallest CPU quota of this process's cgroups (version 1 or 2) in whole processors; None if none."""
+    quotas = []
+    with suppress(OSError, ValueError):
+        for line in membership.read_text().splitlines():
+            _, controllers, path = line.split(":", 2)
+            if controllers and "cpu" not in controllers.split(","):
+                continue
+            names = ("cpu.cfs_quota_us", "cpu.cfs_period_us") if controllers else ("cpu.max",)
+            group = Path(path.lstrip("/"))
+            for folder in (group, *group.parents):
+                with suppress(OSError, ValueError):  # no such file, or the quota is "max"
+                    words = " ".join((root / controllers / folder / name).read_text() for name in names).split()
+                    quota, period = map(int, words)
+                    quotas.append(-(-quota // period))
+    return min((quota for quota in quotas if quota > 0), default=None)
+
+
+_workers: ContextVar[int | None] = ContextVar("workers", default=None)
+
+
+def worker_count() -> int:
+    """Return how many processes or threads may work at once: as set by `use_workers`, or else `cpu_count()`."""
+    return _workers.get() or cpu_count()
+
+
+@contextmanager
+def use_workers(count: int | None) -> Iterator[None]:
+    """Set `worker_count` for everything that this thread does within the context. None changes nothing."""
+    token = _workers.set(count or _workers.get())
+    try:
+        yield
+    finally:
+        _workers.reset(token)
 
 
 def user_cache() -> Path | None:

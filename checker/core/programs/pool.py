@@ -63,8 +63,8 @@ class Pool:
         self, requests: Sequence[Request], on_reply: ReplyHandler, interrupted: Callable[[], bool] = lambda: False
     ) -> None:
         """Pass the reply to each request to `on_reply`, in any order, until `interrupted`. Raises ProgramError."""
-        target = 1 + len(requests) // self.requests_per_child
-        while requests and (count := len(self._instances)) < target and count < min(MAX_CHILDREN, portable.cpu_count()):
+        target = min(1 + len(requests) // self.requests_per_child, MAX_CHILDREN, portable.worker_count())
+        while requests and len(self._instances) < target:
             self._instances.append(_Instance(self._start()))
         index = 0
         try:

@@ -86,7 +86,7 @@ class Replicas:
         self._replies: dict[bytes, Reply] = {}
         self._instances: list[tuple[ChildProcess, deque[History]]] = []
         self._inputs = 0
-        self._max_instances = min(MAX_CHILDREN, portable.cpu_count())
+        self._max_instances = min(MAX_CHILDREN, portable.worker_count())
 
     def __enter__(self) -> Replicas:
         return self

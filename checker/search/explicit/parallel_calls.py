@@ -19,7 +19,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, BinaryIO, NamedTuple
 
-from precede.checker.support.portable import can_fork, cpu_count
+from precede.checker.support.portable import can_fork, worker_count
 from precede.models import Step
 from .call_results import InternedValues, ResultBlock, ResultStore, WorkerReply
 from .tables import Array
@@ -156,7 +156,7 @@ class ParallelCaller:
         if self._worker is not None:
             return self._worker if count > BLOCK_SIZE and not self._in_batch else None
         is_allowed = self._model.calls.loaded.built_in and not forking_disabled
-        if count >= MIN_FORK_BATCH and is_allowed and can_fork() and cpu_count() > 1:
+        if count >= MIN_FORK_BATCH and is_allowed and can_fork() and worker_count() > 1:
             self._worker = WorkerProcess(self._model, self._functions, interrupted)
         return self._worker
 
