@@ -7,11 +7,12 @@ import os
 import platform
 import sys
 from collections.abc import Callable, Sequence
-from dataclasses import asdict, dataclass
+from contextlib import suppress
+from dataclasses import asdict, dataclass, replace
 from importlib.metadata import version
 from pathlib import Path
 from tempfile import TemporaryFile
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError, UsageError
@@ -21,7 +22,11 @@ from precede.checker.support.progress import format_bytes
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.version import VERSION
 
+if TYPE_CHECKING:
+    from precede.checker.tlc import TlcResult
+
 BASELINE_BOUNDS = Bounds(processes=2, sends=1)
+PRECEDE = (sys.executable, "-m", "precede.checker.cli")
 
 
 @dataclass(frozen=True)
@@ -46,6 +51,36 @@ class Measurement:
     def states_per_second(self) -> float:
         """Distinct states per second of wall-clock time."""
         return self.distinct_states / self.seconds
+
+
+@dataclass(frozen=True)
+class Timing:
+    """How long one tool took to answer the question of one case, whichever states it explored for that.
+
+    `seconds` is wall-clock time from start to exit, and `peak_memory_bytes` is that of the largest process. `ratio`
+    divides the time by that of precede's default engine. What is not known is None.
+    """
+
+    verdict: str
+    states: int | None = None
+    seconds: float | None = None
+    peak_memory_bytes: int | None = None
+    note: str | None = None
+    case: str = ""
+    tool: str = "precede"
+    ratio: float | None = None
+
+    @classmethod
+    def from_child(cls, child: ChildResult) -> Timing:
+        """Return the timing of a run of `precede check`."""
+        result = child.output
+        states = result["distinct_states"] or result["local_states"]
+        return cls(result["verdict"], states, round(child.seconds, 3), child.peak_memory_bytes, result["stopped"])
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether the tool answered the question."""
+        return self.verdict in ("holds", "violated")
 
 
 class ChildFailed(PrecedeError):
@@ -81,25 +116,25 @@ def describe_machine() -> dict[str, Any]:
     }
 
 
-def build_check_command(model: str, bounds: Bounds, engine: str = "states") -> list[str]:
+def build_check_command(model: str, bounds: Bounds, engine: str = "states", workers: int | None = None) -> list[str]:
     """Build the `precede check` command line to measure."""
-    command = [sys.executable, "-m", "precede.checker.cli", "check", model, "--engine", engine]
+    command = [*PRECEDE, "check", model, "--engine", engine, *(("--workers", str(workers)) if workers else ())]
     command += ["--processes", str(bounds.processes), "--sends", str(bounds.sends), "--dests", bounds.dests]
     return [*command, "--channel", bounds.channel, "--json", "-"]
 
 
-def run_child(command: Sequence[str], complete: bool = True) -> ChildResult:
+def run_child(command: Sequence[str], complete: bool = True, **options: Any) -> ChildResult:
     """Run a command that prints a result as JSON. If it had to compile kernels, measure a second run instead.
 
-    Raises ChildFailed if the command prints no result. With `complete`, raises UsageError if a property is violated,
-    and EnvironmentProblem if the command explores less than the bound.
+    `options` are those of Popen. Raises ChildFailed if the command prints no result. With `complete`, raises
+    UsageError if a property is violated, and EnvironmentProblem if the command explores less than the bound.
     """
     from precede.checker.support.native.kernels import list_cached_kernels
 
     compiled = list_cached_kernels()
-    child = _run_timed(command)
+    child = _run_timed(command, **options)
     if list_cached_kernels() != compiled:
-        child = _run_timed(command)
+        child = _run_timed(command, **options)
     if complete and child.output.get("verdict") == "violated":
         raise UsageError(
             f"{child.output['model']} violates a property within this bound, where a search may end early: there is "
@@ -111,66 +146,89 @@ def run_child(command: Sequence[str], complete: bool = True) -> ChildResult:
     return child
 
 
-def _run_timed(command: Sequence[str]) -> ChildResult:
+def _run_timed(command: Sequence[str], **options: Any) -> ChildResult:
     with TemporaryFile() as output, TemporaryFile("w+", errors="backslashreplace") as errors:
-        code, seconds, peak = run_measured(command, stdout=output, stderr=errors)
+        code, seconds, peak = run_measured(command, stdout=output, stderr=errors, **options)
         output.seek(0)
         errors.seek(0)
         text, lines = output.read(), errors.read().splitlines()
-    if text:
-        return ChildResult(json.loads(text), seconds, peak)
+    with suppress(ValueError):
+        if isinstance(result := json.loads(text), dict):
+            return ChildResult(result, seconds, peak)
     line = lines[-1].removeprefix("precede: ") if lines else f"the measured process ended with {code}"
     raise ChildFailed(line, code if code > 0 else EnvironmentProblem.exit_code)
 
 
-def measure_precede(model: str, bounds: Bounds) -> Measurement:
-    """Measure `precede check`."""
+def measure_precede(model: str, bounds: Bounds, workers: int | None = None) -> Measurement:
+    """Measure the state engine, with `workers` workers (None: all cores)."""
     smallest = run_child(build_check_command(model, BASELINE_BOUNDS))
-    child = run_child(build_check_command(model, bounds))
+    child = run_child(build_check_command(model, bounds, workers=workers))
     states, transitions, peak = child.output["distinct_states"], child.output["transitions"], child.peak_memory_bytes
     per_state = round((peak - smallest.peak_memory_bytes) / states, 1)
     return Measurement(model, "precede", states, transitions, round(child.seconds, 3), peak, per_state)
 
 
-def measure_tlc(
-    model: str, bounds: Bounds, workers: int, on_progress: Callable[[Any], None] | None = None
-) -> Measurement:
-    """Measure TLC on the model's specification, checking the same properties as precede."""
+def measure_default_engine(model: str, bounds: Bounds, workers: int | None = None) -> Timing:
+    """Measure `precede check` with the engine that it chooses itself."""
+    return replace(Timing.from_child(run_child(build_check_command(model, bounds, "auto", workers))), case=model)
+
+
+def run_tlc_on(model: str, bounds: Bounds, workers: int, readings: Sequence[str] = (), **options: Any) -> TlcResult:
+    """Run TLC on the model's specification, checking the same properties as precede. `options` go to `run_tlc`."""
     from precede.checker.core.loading import load_model
     from precede.checker.core.properties import select_properties
     from precede.checker.tlc import run_tlc
 
-    loaded = load_model(model)
-    properties = select_properties((), loaded.model)
-    result = run_tlc(model, loaded.readings, bounds, properties, workers=workers, on_progress=on_progress)
+    loaded = load_model(model, readings)
+    result = run_tlc(model, loaded.readings, bounds, select_properties((), loaded.model), workers=workers, **options)
     raise_if_interrupted(result.stopped)
+    return result
+
+
+def measure_tlc(
+    model: str, bounds: Bounds, workers: int, on_progress: Callable[[Any], None] | None = None
+) -> Measurement:
+    """Measure TLC. Raises EnvironmentProblem if it explores less than the bound."""
+    result = run_tlc_on(model, bounds, workers, on_progress=on_progress)
     if result.distinct_states is None or result.transitions is None or result.verdict == "incomplete":
         raise EnvironmentProblem(f"TLC did not explore the whole bound: {result.stopped}")
     tool = f"TLC -workers {workers}"
     return Measurement(model, tool, result.distinct_states, result.transitions, round(result.seconds, 3))
 
 
-def as_json(measurements: Sequence[Measurement], bounds: Bounds) -> dict[str, Any]:
+def as_json(measurements: Sequence[Measurement], bounds: Bounds, timings: Sequence[Timing] = ()) -> dict[str, Any]:
     """Return the benchmark as a JSON object."""
     rows = [asdict(m) | {"states_per_second": round(m.states_per_second)} for m in measurements]
-    return BENCH.document(machine=describe_machine(), bounds=bounds.as_json(), measurements=rows)
+    return BENCH.document(
+        machine=describe_machine(), bounds=bounds.as_json(), measurements=rows, timings=[asdict(t) for t in timings]
+    )
 
 
-def table_rows(measurements: Sequence[Measurement]) -> list[list[str]]:
-    """Return the rows that `precede bench` prints; `times TLC` is the ratio of distinct states per second."""
-    rates = {(m.model, m.tool.split()[0]): m.states_per_second for m in measurements if m.tool != "precede"}
-    peers = list(dict.fromkeys(peer for _, peer in rates))
+def table_rows(measurements: Sequence[Measurement], defaults: Sequence[Timing] = ()) -> list[list[str]]:
+    """Return the rows that `precede bench` prints, with the `defaults` of `measure_default_engine`.
+
+    `times TLC` is TLC's time divided by precede's.
+    """
+    seconds = {(m.model, m.tool.split()[0]): m.seconds for m in measurements if m.tool != "precede"}
+    peers = list(dict.fromkeys(peer for _, peer in seconds))
+
+    def compare(model: str, own: float | None) -> list[str]:
+        return [f"{seconds[model, peer] / own:.1f}" if own and (model, peer) in seconds else "" for peer in peers]
+
     times = [f"times {peer}" for peer in peers]
     rows = [["", "", "distinct states", "seconds", "states/s", *times, "peak memory", "bytes/state"]]
     for m in measurements:
-        peer_rates = [rates.get((m.model, peer)) if m.tool == "precede" else None for peer in peers]
+        for t in defaults if m.tool == "precede" else ():
+            if t.case == m.model:
+                ratios, memory = compare(t.case, t.seconds), format_bytes(t.peak_memory_bytes or 0)
+                rows.append([t.case, "default engine", "", f"{t.seconds:,.1f}", "", *ratios, memory, ""])
         rows.append([
             m.model,
             m.tool,
             f"{m.distinct_states:,}",
             f"{m.seconds:,.1f}",
             f"{m.states_per_second:,.0f}",
-            *("" if rate is None else f"{m.states_per_second / rate:.1f}" for rate in peer_rates),
+            *compare(m.model, m.seconds if m.tool == "precede" else None),
             "" if m.peak_memory_bytes is None else format_bytes(m.peak_memory_bytes),
             "" if m.bytes_per_state is None else f"{m.bytes_per_state:.0f}",
         ])  # fmt: skip

@@ -112,13 +112,7 @@ def build_check_command(model: str, readings: Sequence[str], bounds: Bounds, eng
 
 
 def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: float) -> GrowthRow:
-    from precede.checker.core.loading import load_model
-    from precede.checker.core.properties import select_properties
-    from precede.checker.tlc import run_tlc
-
-    loaded = load_model(model, readings)
-    properties = select_properties((), loaded.model)
-    found = run_tlc(model, loaded.readings, bounds, properties, workers=2, time_limit=seconds)
+    found = benchmark.run_tlc_on(model, bounds, 2, readings, time_limit=seconds)
     stopped = (found.stopped or "it was stopped") if found.verdict == "incomplete" else None
     numbers = found.distinct_states, found.transitions, round(found.seconds, 2), None
     return GrowthRow(bounds.sends, "tlc", found.verdict, *numbers, stopped, explored=found.stopped is None)

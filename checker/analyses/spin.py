@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.portable import Usage, run_measured
+from precede.checker.support.portable import Usage, free_memory, run_measured
 from .benchmark import Measurement
 
 PROMELA_FOLDER = Path(__file__).with_name("promela")
@@ -64,10 +64,12 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
         shutil.copyfile(PROMELA_FOLDER / "system.pml", folder / "system.pml")
         shutil.copyfile(PROMELA_FOLDER / f"{reference.model}.pml", folder / "algorithm.pml")
         (folder / "bound.h").write_text(generate_bound_header(bounds))
-        commands = ("spin", "-a", "system.pml"), ("gcc", *COMPILER_OPTIONS, "-o", "pan", "pan.c")
+        memory_limit = f"-DMEMLIM={free_memory() >> 20}"  # it then stops, instead of swapping
+        commands = ("spin", "-a", "system.pml"), ("gcc", *COMPILER_OPTIONS, memory_limit, "-o", "pan", "pan.c")
         build_time = sum(_run_program(folder, *command)[1].seconds for command in commands)
         hash_bits = max(12, reference.distinct_states.bit_length() + 1)
         text, search = _run_program(folder, str(folder / "pan"), "-n", f"-w{hash_bits}")
+    text = text.replace("reached -DMEMLIM bound", "out of memory")
     if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", text, re.M):
         raise EnvironmentProblem(f"SPIN did not explore the whole bound: {problem[1]}")
     states, transitions = _parse_count(text, "states, stored"), _parse_count(text, "transitions")

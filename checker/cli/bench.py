@@ -1,4 +1,4 @@
-"""`precede bench`: time precede, TLC and SPIN on the same problem.
+"""`precede bench`: run the benchmark suite, or time precede, TLC and SPIN on the same problem.
 
 With a range of sends it runs the hidden command `growth`, which measures states and time as the bound grows.
 """
@@ -6,6 +6,10 @@ With a range of sends it runs the hidden command `growth`, which measures states
 from __future__ import annotations
 
 import re
+import shlex
+import shutil
+from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -14,11 +18,11 @@ from precede.checker.core.bounds import CHANNELS, DESTS, Bounds
 from precede.checker.support.errors import HOLDS, EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
 from . import completion
-from .modes import forward_to, reject_options
+from .modes import forward_to, given_parameters, reject_options
 from .options import Seconds, console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
-    from precede.checker.analyses.benchmark import Measurement
+    from precede.checker.analyses.benchmark import Measurement, Timing
     from precede.checker.analyses.growth import GrowthRow
 
 
@@ -109,7 +113,9 @@ def _print_rows(
         write_json(json_target, as_json(model, readings, bounds, rows, rounds))
 
 
-RANGE_OPTIONS = ("rounds", "channel", "readings", "engines", "time_limit")
+RANGE_OPTIONS = ("channel", "readings", "engines")
+PROBLEM_OPTIONS = ("models", "processes", "sends_text", "dests", "against")
+"""Giving one of these asks for one comparison, and not for the suite."""
 
 
 @click.command(params=[option for option in growth.params if option.name in RANGE_OPTIONS])
@@ -118,21 +124,34 @@ RANGE_OPTIONS = ("rounds", "channel", "readings", "engines", "time_limit")
 @click.option("--sends", "sends_text", default="5", show_default=True, metavar="T|FROM..TO",
               help="The most sends in a run, or a range such as 1..5 to see how the time grows.")  # fmt: skip
 @click.option("--dests", type=click.Choice(DESTS), help="Whom a message may address.  [default: the widest in common]")
-@click.option("--workers", type=click.IntRange(min=1), default=2, show_default=True, metavar="N", help="TLC's threads.")
+@click.option("--workers", type=click.IntRange(min=1), default=2, show_default=True, metavar="N",
+              help="The cores for TLC, and for precede where it is compared with TLC or SPIN.")  # fmt: skip
 @click.option("--against", type=click.Choice(["tlc", "spin"], case_sensitive=False), multiple=True,
               help="Compare only with this tool.  [default: TLC, and SPIN where it is installed]")  # fmt: skip
+@click.option("--case", "cases", multiple=True, metavar="NAME",
+              help="Run only this case of the suite; may be repeated.")  # fmt: skip
+@click.option("--baseline", metavar="COMMAND",
+              help="Pair the suite's cases with another installation, such as old/.venv/bin/precede.")  # fmt: skip
+@click.option("--rounds", type=click.IntRange(min=1), default=1, show_default=True, metavar="R",
+              help="Measure R times, alternating the tools, and report the median time.")  # fmt: skip
+@click.option("--time-limit", type=Seconds(), default=60.0, show_default=True, metavar="SECONDS",
+              help="The time limit for one run of precede or TLC.")  # fmt: skip
 @json_option
 def bench(
     models: tuple[str, ...], processes: int, sends_text: str, dests: str | None, workers: int, json_target: str | None,
-    against: tuple[str, ...], **range_options: object,
+    against: tuple[str, ...], cases: tuple[str, ...], baseline: str | None, rounds: int, time_limit: float,
+    **range_options: object,
 ) -> int:  # fmt: skip
-    """Time precede, TLC and SPIN on the same problem, or the engines on growing bounds.
+    """Run the benchmark suite, time precede, TLC and SPIN on one problem, or time the engines on growing bounds.
 
-    MODEL is one or several built-in names; ks when none is given. At the default bound TLC takes many minutes for each.
-    SPIN needs gcc, and is measured for ks and rst.
+    Without a model or a bound, it runs the suite, and then compares the tools on ks. The suite's cases are own-model,
+    four-processes, rst, ks, six-sends, losses, acknowledgements, program and first-check.
+
+    MODEL is one or several built-in names. At the default bound TLC takes many minutes for each. SPIN needs gcc, and is
+    measured for ks and rst.
 
     With a range of sends, each engine explores one model at each bound, until it exceeds the time limit. The options
-    --rounds, --channel, --reading, --engine and --time-limit need a range.
+    --channel, --reading and --engine need a range; --rounds and --time-limit need a range or the suite.
     """
     if ends := re.fullmatch(r"([1-9][0-9]{0,8})(?:\.\.|-|:)([0-9]{1,9})", sends_text):
         first, last = int(ends[1]), int(ends[2])
@@ -141,17 +160,24 @@ def bench(
         model = models[0] if models else "ks"
         return forward_to(growth, "a range of sends", ("models", "sends_text"), model=model, first=first, sends=last)
     reject_options("a range of sends, such as --sends 1..5", *range_options)
+    if is_one_problem := any(name in given_parameters() for name in PROBLEM_OPTIONS):
+        reject_options("the suite, which takes no model or bound", "cases", "baseline")
+        reject_options("a range of sends, such as --sends 1..5, or the suite", "rounds", "time_limit")
     try:
         sends = int(sends_text)
     except ValueError:
         raise UsageError(f"--sends {sends_text}: write a number such as 5, or a range such as 1..5") from None
     probe_targets(json_target)
     from precede.checker.analyses import spin
-    from precede.checker.analyses.benchmark import measure_precede, measure_tlc
+    from precede.checker.analyses.benchmark import as_json, measure_default_engine, measure_precede, measure_tlc
+    from precede.checker.analyses.benchmark_suite import CASES, Suite
     from precede.checker.analyses.comparison import common_channel, common_load
     from precede.checker.core.loading import load_model
     from precede.checker.tlc import require_expressible, require_specification
 
+    for name in set(cases) - CASES.keys():
+        raise UsageError(f"--case {name}: the cases are {', '.join(CASES)}")
+    suite = Suite(rounds, time_limit, workers, _parse_baseline(baseline))
     models = models or ("ks",)
     loaded_models = [load_model(model) for model in models]
     channel = common_channel(*loaded_models)
@@ -162,21 +188,42 @@ def bench(
         require_expressible(loaded.name, loaded.readings, bounds)
     with_spin, notes = _select_spin_models(models, bounds, against)
     measurements: list[Measurement] = []
+    timings: list[Timing] = []
+    defaults: list[Timing] = []
     try:
         with ProgressLine() as progress:
-            for model in models:
+            suite.on_text = progress.update
+            for name in () if is_one_problem else dict.fromkeys(cases or CASES):
+                timings += suite.measure(name)
+            for model in () if cases else models:
                 progress.update(f"precede check {model}")
-                measurement = measure_precede(model, bounds)
+                measurement = measure_precede(model, bounds, workers)
                 measurements.append(measurement)
+                defaults.append(measure_default_engine(model, bounds, workers))
                 if with_tlc:
                     measurements.append(measure_tlc(model, bounds, workers, progress))
                 if model in with_spin:
                     progress.update(f"SPIN on {model}")
                     measurements.append(spin.measure_spin(measurement, bounds))
     finally:  # what was measured before an interrupt or a failure is not lost
-        if measurements:
-            _print_measurements(measurements, bounds, json_target, notes)
+        if measurements or timings:
+            try:
+                _print_suite(timings, rounds, json_target)
+                _print_measurements(measurements, defaults, bounds, json_target, notes)
+            finally:
+                write_json(json_target, as_json(measurements, bounds, timings + defaults))
     return 0
+
+
+def _parse_baseline(text: str | None) -> list[str]:
+    """Return the command with an absolute path, as cases run in other folders. Raises UsageError if it is not found."""
+    if text is None:
+        return []
+    with suppress(ValueError):  # unbalanced quotes, or no word at all
+        program, *arguments = [text] if shutil.which(text) else shlex.split(text)
+        if path := shutil.which(program):
+            return [str(Path(path).absolute()), *arguments]
+    raise UsageError(f"--baseline {text}: there is no such command")
 
 
 def _select_spin_models(
@@ -201,26 +248,51 @@ def _select_spin_models(
     return measured, notes
 
 
+def _describe_machine() -> str:
+    from precede.checker.analyses.benchmark import describe_machine
+
+    return ", ".join(f"{key} {value}" for key, value in describe_machine().items())
+
+
+def _print_suite(timings: list[Timing], rounds: int, json_target: str | None) -> None:
+    """Print the suite's table, if it has rows and JSON does not go to standard output."""
+    from precede.checker.analyses.benchmark_suite import CASES, table_rows
+    from precede.checker.core.report import format_table
+
+    if not timings:
+        return
+    out = console_for(json_target)
+    out.print(f"{_describe_machine()}\n")
+    for line in format_table(table_rows(timings), right=range(3, 7)):
+        out.print(line)
+    out.print(f"\n  seconds: wall clock of the whole process{f', the median of {rounds} rounds' if rounds > 1 else ''}")
+    out.print("  ratio: a tool's time divided by that of precede; peak memory: of the largest process")
+    for t in timings:
+        if t.tool == "precede":
+            first_use = ", without compiled kernels" if CASES[t.case].first_use else ""
+            out.print(f"  {t.case}: precede check {CASES[t.case].arguments}{first_use}", markup=False)
+        if t.note:
+            out.print(f"    {t.tool}: {t.note}", markup=False)
+    out.print()
+
+
 def _print_measurements(
-    measurements: list[Measurement], bounds: Bounds, json_target: str | None, notes: list[str]
+    measurements: list[Measurement], defaults: list[Timing], bounds: Bounds, json_target: str | None, notes: list[str]
 ) -> None:
-    """Print the table, unless JSON goes to standard output, and write the JSON."""
-    from precede.checker.analyses.benchmark import as_json, describe_machine, table_rows
+    """Print the comparison's table, if it has rows and JSON does not go to standard output."""
+    from precede.checker.analyses.benchmark import table_rows
     from precede.checker.core.report import describe_bounds, format_table
 
+    if not measurements:
+        return
     out = console_for(json_target)
-    try:
-        machine = ", ".join(f"{key} {value}" for key, value in describe_machine().items())
-        out.print(f"{describe_bounds(bounds)}; {machine}\n")
-        for line in format_table(table_rows(measurements), right=range(2, 9)):
-            out.print(line)
-        out.print(
-            "  seconds: wall clock of the whole process; bytes/state: peak memory above that of 2 processes, 1 send"
-        )
-        for m in measurements:
-            if m.compile_seconds is not None:
-                out.print(f"  SPIN uses one core, and took another {m.compile_seconds:.1f} s to compile {m.model}")
-        for note in notes:
-            out.print(f"  {note}")
-    finally:
-        write_json(json_target, as_json(measurements, bounds))
+    out.print(f"{describe_bounds(bounds)}; {_describe_machine()}\n")
+    for line in format_table(table_rows(measurements, defaults), right=range(2, 9)):
+        out.print(line)
+    out.print("  precede: --engine states; the default engine answers the same question, often from fewer states")
+    out.print("  seconds: wall clock of the whole process; bytes/state: peak memory above that of 2 processes, 1 send")
+    for m in measurements:
+        if m.compile_seconds is not None:
+            out.print(f"  SPIN uses one core, and took another {m.compile_seconds:.1f} s to compile {m.model}")
+    for note in notes:
+        out.print(f"  {note}")

@@ -38,7 +38,8 @@ EXAMPLES = {
         "demo --into results": "or into a folder",
     },
     "bench": {
-        "bench rst ks": "compare with TLC",
+        "bench --case own-model": "one case of the suite",
+        "bench rst ks": "compare with TLC and SPIN",
         "bench rst --sends 1..4": "how the time grows with the bound",
     },
     "ablate": {

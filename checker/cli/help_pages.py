@@ -28,7 +28,7 @@ COMMAND_GROUPS = {
         "ablate": "Remove each step of an algorithm in turn, and see what breaks.",
         "assumptions": "Find out which channels and faults an algorithm tolerates.",
         "compare": "Run two algorithms on the same schedules, and show where they differ.",
-        "bench": "Time the engines of precede, and TLC.",
+        "bench": "Time precede on typical jobs, and beside TLC and SPIN.",
     },
     "Run at scale": {
         "audit": "Find violations of causal order in the logs of a real system.",

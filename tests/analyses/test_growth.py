@@ -112,6 +112,7 @@ def test_the_benchmark_uses_bounds_that_suit_all_its_models(monkeypatch, capsys)
 
     monkeypatch.setattr(benchmark, "measure_precede", measured)
     monkeypatch.setattr(benchmark, "measure_tlc", measured)
+    monkeypatch.setattr(benchmark, "measure_default_engine", lambda *_: benchmark.Timing("holds"))
     assert run(["bench", "bss", "kimkim", "rst", "--against", "tlc"]) == 0
     assert set(measured_calls) == {(model, "broadcast", "unordered") for model in ("bss", "kimkim", "rst")}
     assert run(["bench", "bss", "synchronous"]) == 2

@@ -16,7 +16,7 @@ from precede.checker.support.errors import EnvironmentProblem
 needs_spin = pytest.mark.skipif(spin.find_missing_program() is not None, reason="no SPIN here")
 
 
-def measure_with_precede(model: str, bounds: Bounds) -> benchmark.Measurement:
+def measure_with_precede(model: str, bounds: Bounds, workers=None) -> benchmark.Measurement:
     result = check(model, processes=bounds.processes, sends=bounds.sends, dests=bounds.dests, engine="states")
     return benchmark.Measurement(model, "precede", result.distinct_states, result.transitions, 1.0)
 
@@ -26,6 +26,9 @@ def quickly(monkeypatch):
     """Speed up the tests: compile SPIN's verifier without optimisation, and run precede in this process."""
     monkeypatch.setattr(spin, "COMPILER_OPTIONS", (*spin.COMPILER_OPTIONS, "-O0"))
     monkeypatch.setattr(benchmark, "measure_precede", measure_with_precede)
+    monkeypatch.setattr(
+        benchmark, "measure_default_engine", lambda model, *_: benchmark.Timing("holds", 1, 1, case=model)
+    )
 
 
 @needs_spin

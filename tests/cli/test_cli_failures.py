@@ -164,6 +164,7 @@ def test_an_interrupt_of_tlc_ends_the_benchmark_and_keeps_what_was_measured(caps
     monkeypatch.setattr("precede.checker.tlc.run_tlc", lambda *_, **__: InterruptedResult())
     measured = benchmark.Measurement("rst", "precede", 1906, 3273, 1.0, 200_000_000, 100.0)
     monkeypatch.setattr(benchmark, "measure_precede", lambda *_: measured)
+    monkeypatch.setattr(benchmark, "measure_default_engine", lambda *_: benchmark.Timing("holds"))
     found = tmp_path / "found.json"
     assert run(["bench", "rst", "--json", str(found)]) == 130
     assert "1,906" in capsys.readouterr().out

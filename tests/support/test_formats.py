@@ -148,7 +148,7 @@ def test_a_bounded_check_writes_its_format(capsys):
 
 def test_the_benchmark_writes_its_format():
     measurements = [benchmark.Measurement("ks", "precede", 10, 20, 0.5, 1000, 2.0)]
-    assert_format(benchmark.as_json(measurements, SMALL), formats.BENCH)
+    assert_format(benchmark.as_json(measurements, SMALL, [benchmark.Timing("holds")]), formats.BENCH)
 
 
 def test_formats_are_named_in_one_file_only():

@@ -178,6 +178,15 @@ BENCH = Format(
         "measurements[].bytes_per_state": "peak memory above that of the smallest problem; only for precede",
         "measurements[].compile_seconds": "to build SPIN's verifier, not part of its seconds; null for other tools",
         "measurements[].states_per_second": "distinct states divided by seconds",
+        "timings": "one for each case of the suite and tool, and for the default engine on each measured model",
+        "timings[].case": "the name of the case, or the model",
+        "timings[].tool": '"precede" for its default engine, or what that is compared with',
+        "timings[].verdict": 'the verdict of the check; "failed" or "skipped" if the tool gave none',
+        "timings[].states": "global states, or else process states; null if not counted",
+        "timings[].seconds": "wall clock of the whole process, the median of the rounds; null without a verdict",
+        "timings[].peak_memory_bytes": "of the largest process; null for TLC",
+        "timings[].ratio": "seconds divided by those of precede in the same round, the median; null if not compared",
+        "timings[].note": "why the tool stopped, or what its time leaves out; else null",
     },
 )
 

@@ -1,0 +1,172 @@
+"""The benchmark suite of `precede bench`: typical jobs, each timed as a whole process and paired with its peers."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from statistics import median
+from tempfile import TemporaryDirectory
+
+from precede import models
+from precede.checker.core import programs
+from precede.checker.core.bounds import Bounds
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.progress import format_bytes
+from . import spin
+from .benchmark import PRECEDE, Measurement, Timing, run_child, run_tlc_on
+
+
+@dataclass(frozen=True)
+class Case:
+    """One job: the arguments of `precede check`, and what it is compared with.
+
+    `variant` names and gives other arguments to compare with. `peers` is the built-in model and the bounds with which
+    the state engine and SPIN, and with `with_tlc` also TLC, answer the same question. `first_use` runs the job
+    without any compiled kernels.
+    """
+
+    arguments: str
+    variant: tuple[str, str] | None = None
+    peers: tuple[str, Bounds] | None = None
+    with_tlc: bool = False
+    first_use: bool = False
+
+
+CASES = {
+    "own-model": Case("my_ks.py:KS --sends 5", variant=("the built-in ks", "ks --sends 5")),
+    "four-processes": Case(
+        "ks --processes 4 --sends 4", variant=("one worker", "ks --processes 4 --sends 4 --workers 1")
+    ),
+    "rst": Case("rst --sends 5", peers=("rst", Bounds(3, 5))),
+    "ks": Case("ks --sends 5", peers=("ks", Bounds(3, 5))),
+    "six-sends": Case("ks --sends 6", peers=("ks", Bounds(3, 6)), with_tlc=True),
+    "losses": Case("hybrid-buffering --lose 1 --sends 3"),
+    "acknowledgements": Case("birman-joseph-stable --sends 2"),
+    "program": Case(f"--program {shlex.quote(shlex.join([sys.executable, 'resending.py']))} --sends 2 --lose 1"),
+    "first-check": Case("ks", first_use=True),
+}
+USER_FILES = {
+    "my_ks.py": Path(models.__file__).with_name("ks.py"),
+    "resending.py": Path(programs.__file__).with_name("examples") / "resending.py",
+}
+"""The files that the cases find in their working folder, and what they are copies of."""
+
+
+@dataclass
+class Suite:
+    """Runs cases. The tools of a case take turns for `rounds` rounds.
+
+    `seconds` limits each run of precede and TLC. `baseline` is the command of another installation of precede, which
+    then runs each job too. `workers` is the number of cores for precede and TLC where they are compared with peers.
+    """
+
+    rounds: int
+    seconds: float
+    workers: int
+    baseline: Sequence[str] = ()
+    on_text: Callable[[str], None] = lambda _: None
+    _reference: Measurement | None = field(default=None, init=False)
+
+    def measure(self, name: str) -> list[Timing]:
+        """Return the median timing of each tool on the case `name`, precede's default first.
+
+        A peer that fails or is stopped gets a row that says so, and no further rounds. Raises ChildFailed if precede
+        itself gives no result.
+        """
+        with TemporaryDirectory(prefix="precede-bench-") as folder:
+            for file_name, source in USER_FILES.items():
+                code = source.read_text("utf-8").replace("\nfrom .", "\nfrom precede.models.")
+                Path(folder, file_name).write_text(code, "utf-8")
+            tools = dict(self._list_tools(CASES[name], Path(folder)))
+            runs: dict[str, list[Timing]] = {tool: [] for tool in tools}
+            for number in range(1, self.rounds + 1):
+                for tool, run in tools.items():
+                    if runs[tool] and not runs[tool][-1].is_decided:
+                        continue
+                    self.on_text(f"{name}: {tool}, round {number} of {self.rounds}")
+                    try:
+                        runs[tool].append(run())
+                    except PrecedeError as error:
+                        if tool == "precede":
+                            raise
+                        runs[tool].append(Timing(verdict="failed", note=str(error)))
+        return [replace(combine_rounds(own, runs["precede"]), case=name, tool=tool) for tool, own in runs.items()]
+
+    def _list_tools(self, case: Case, folder: Path) -> Iterator[tuple[str, Callable[[], Timing]]]:
+        """Yield the name of each tool, and a function that runs it once."""
+        workers = f" --workers {self.workers}" if case.peers else ""
+        yield "precede", lambda: self._check(case.arguments + workers, folder, first_use=case.first_use)
+        if variant := case.variant:
+            yield variant[0], lambda: self._check(variant[1], folder)
+        if self.baseline and not case.first_use:  # another version may not know how to ignore its kernels
+            yield "baseline", lambda: self._check(case.arguments, folder, self.baseline)
+        if peers := case.peers:
+            yield "--engine states", lambda: self._check(f"{case.arguments}{workers} --engine states", folder)
+            yield "SPIN", lambda: self._run_spin(*peers)
+            if case.with_tlc:
+                yield "TLC", lambda: self._run_tlc(*peers)
+
+    def _check(self, arguments: str, folder: Path, command: Sequence[str] = PRECEDE, first_use: bool = False) -> Timing:
+        command = [*command, "check", *shlex.split(arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
+        with TemporaryDirectory(dir=folder) as cache:
+            variables = {"PRECEDE_PREBUILT": "0", "NUMBA_CACHE_DIR": cache} if first_use else {}
+            child = run_child(command, complete=False, cwd=folder, env=os.environ | variables)
+        result = child.output
+        counts = result["distinct_states"], result["transitions"]
+        self._reference = Measurement(result["model"], "precede", *counts, 0) if result["complete"] else None
+        return Timing.from_child(child)
+
+    def _run_spin(self, model: str, bounds: Bounds) -> Timing:
+        """Run SPIN directly after the state engine, whose counts size its hash table and must equal its own."""
+        if self._reference is None:
+            return Timing(verdict="skipped", note="the state engine did not finish")
+        if missing := spin.find_missing_program():
+            return Timing(verdict="skipped", note=missing)
+        found = spin.measure_spin(replace(self._reference, model=model), bounds)
+        note = f"{found.tool} uses one core, and took another {found.compile_seconds:.1f} s to compile"
+        return Timing("holds", found.distinct_states, found.seconds, found.peak_memory_bytes, note)
+
+    def _run_tlc(self, model: str, bounds: Bounds) -> Timing:
+        result = run_tlc_on(model, bounds, self.workers, time_limit=self.seconds)
+        return Timing(result.verdict, result.distinct_states, round(result.seconds, 3), note=result.stopped)
+
+
+def combine_rounds(runs: Sequence[Timing], first_tool: Sequence[Timing]) -> Timing:
+    """Return the median seconds and largest memory of the runs, and the median of their ratios to `first_tool`'s.
+
+    If the last run decided nothing, it alone counts: its ratio is a lower bound.
+    """
+    last = runs[-1]
+    if last.seconds is None:
+        return last
+    pairs = list(zip(runs, first_tool, strict=False))
+    if not last.is_decided:
+        runs, pairs = runs[-1:], pairs[-1:]
+    ratios = [own.seconds / first.seconds for own, first in pairs if first.is_decided and own.seconds and first.seconds]
+    return replace(
+        last,
+        seconds=round(median(run.seconds or 0 for run in runs), 3),
+        peak_memory_bytes=max(run.peak_memory_bytes or 0 for run in runs) or None,
+        ratio=round(median(ratios), 3) if ratios else None,
+    )
+
+
+def table_rows(timings: Sequence[Timing]) -> list[list[str]]:
+    """Return the rows that `precede bench` prints for the suite."""
+    rows = [["case", "tool", "verdict", "states", "seconds", "ratio", "peak memory"]]
+    for t in timings:
+        is_first = t.tool == "precede"
+        rows.append([
+            t.case if is_first else "",
+            t.tool,
+            t.verdict,
+            "" if t.states is None else f"{t.states:,}",
+            "" if t.seconds is None else f"{t.seconds:.1f}",
+            "" if is_first or t.ratio is None else f"{'' if t.is_decided else '> '}{t.ratio:.2f}",
+            "" if t.peak_memory_bytes is None else format_bytes(t.peak_memory_bytes),
+        ])  # fmt: skip
+    return rows
