@@ -240,6 +240,23 @@ class ModelCalls(ContractChecker):
         for flags, count in marks.items():
             self._mark_counts[flags] = self._mark_counts.get(flags, 0) + count
 
+    @property
+    def findings(self) -> str | None:
+        """What the checks of the contract have learnt that later calls must be tested for, in every process.
+
+        A worker process has its own `ModelCalls`, which checks its calls. Exchange this value with it in both
+        directions (`adopt_findings`), and raise its ImpureModel as it is: a repetition of the call may succeed.
+        """
+        return self._fills_dict_from_set
+
+    def adopt_findings(self, findings: str | None) -> None:
+        """Take over the `findings` of another process. Raises ImpureModel if a stored call contradicts them."""
+        if findings and not self._fills_dict_from_set:
+            self._fills_dict_from_set = findings
+            with user_code_lock:
+                for earlier in self._hidden_state.calls if self._hidden_state else ():
+                    self._require_any_dict_order(earlier)
+
     def forget_marks(self) -> None:
         """Reset the label coverage counts."""
         self._mark_counts = {}
@@ -370,10 +387,8 @@ class ModelCalls(ContractChecker):
                 f"{self._name}.{call.method} {DEPENDS_ON_ORDER}, keep the items in a tuple, or give one alternative "
                 "for each choice"
             )
-        if fills_dict and not self._fills_dict_from_set:
-            self._fills_dict_from_set = call.method
-            for earlier in self._hidden_state.calls if self._hidden_state else ():
-                self._require_any_dict_order(earlier)
+        if fills_dict:
+            self.adopt_findings(call.method)
         return result
 
     def _key_without_dict_order(self, call: Call, result: Any) -> Hashable:
