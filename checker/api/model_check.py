@@ -13,7 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from precede.checker.core.bounds import CHANNELS, MAX_PROCESSES, Channel, Dests, SelfAddressed
+from precede.checker.core.bounds import CHANNELS, MAX_PROCESSES, MAX_SENDS, Channel, Dests, SelfAddressed
 from precede.checker.core.problem import (
     DEFAULT_PROCESSES,
     DEFAULT_RUNS,
@@ -70,6 +70,7 @@ RULES: dict[str, Rule] = {
     **PROBLEM_RULES,
     **dict.fromkeys(("timers", "silence"), Integer()),  # `build_program` and `measure_starvation` check the ranges
     **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
+    "sends": Integer(words=("auto",)),
     "steps": Integer(1, MAX_STEPS),
     "workers": Integer(1, MAX_WORKERS),
     **dict.fromkeys(("writers", "reloads"), Integer()),  # `ReplicaBounds` checks the ranges
@@ -97,6 +98,7 @@ class CheckOptions(ProblemOptions):
     """
 
     model: AnyModel | None = None  # type: ignore[assignment]  # `program` can take its place
+    sends: int | Literal["auto"] | None = None  # type: ignore[assignment]
     program: str | Path | Sequence[str | Path] | None = None
     merge_states: bool = False
     timers: int | None = None
@@ -131,6 +133,8 @@ class CheckOptions(ProblemOptions):
                 raise UsageError(f"{flag_of(name)} cannot be used with {mode.value}")
             if ONLY_IN.get(name, mode) is not mode:
                 raise UsageError(f"{flag_of(name)} needs {ONLY_IN[name].value}")
+        if self.sends == "auto" and (mode is not Mode.EXPLORE or self.search == "random"):
+            raise UsageError(f"--sends auto cannot be used with {mode.value or '--search random'}; give a number")
         if mode is Mode.Z3:
             validate(self, Z3_RULES)
 
@@ -144,6 +148,11 @@ class CheckOptions(ProblemOptions):
             Mode.DIRECTED: self.search == "directed",
         }
         return next((mode for mode, is_selected in selected.items() if is_selected), Mode.EXPLORE)
+
+    @property
+    def fixed_sends(self) -> int | None:
+        """The value of `sends`, with the largest supported bound for "auto"."""
+        return MAX_SENDS if self.sends == "auto" else self.sends
 
     @property
     def max_steps(self) -> int:
@@ -199,7 +208,7 @@ class CheckOptions(ProblemOptions):
         default_sends = {Mode.SILENCE: DEFAULT_STARVATION_SENDS, Mode.Z3: self.max_steps}.get(mode)
         # Delivery stands in for the model's own claims, which could raise the default number of processes.
         properties = ("Delivery",) if mode is Mode.SILENCE else self.properties
-        sends = default_sends if self.sends is None else self.sends
+        sends = default_sends if self.sends is None else self.fixed_sends
         problem = super().build_problem(**{"model": model, "sends": sends, "properties": properties} | overrides)
         if mode is Mode.EXPLORE:
             keep = "fingerprints" if self.fingerprints else "rows"
@@ -228,19 +237,32 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Re
 
 
 def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
-    from precede.checker.search.dispatch import check_problem
-
-    if progress is None:
-        return replace(check_problem(problem), verbose=options.verbose)
+    from precede.checker.search.deepening import check_deepest_bound, check_with_smaller_bounds, show_progress
+    from precede.checker.search.dispatch import build_series, check_problem, copy_program
     from precede.checker.search.estimate import Forecast
 
-    forecast = Forecast(problem, progress.log)
+    if options.sends == "auto":
+        series = build_series(problem, check_problem)
+        return replace(check_deepest_bound(series, show_progress(series, progress)), verbose=options.verbose)
+    if problem.scenario is not None or problem.search.order == "random":  # no smaller bound could be completed
+        return replace(check_problem(problem, progress), verbose=options.verbose)
+    copy = copy_program(problem)
+    series = build_series(copy)
+    show, forecast = show_progress(series, progress), progress and Forecast(problem, progress.log, series)
 
     def on_progress(counts: Progress) -> None:
-        progress(counts)
-        forecast(counts)
+        if show and forecast:
+            show(counts)
+            forecast(counts)
 
-    return replace(check_problem(problem, on_progress), verbose=options.verbose)
+    with copy.calls.program or nullcontext():
+        outcome = check_with_smaller_bounds(lambda watch: check_problem(problem, watch, series), series, on_progress)
+        outcome = replace(outcome, verbose=options.verbose)
+        if (program := problem.calls.program) is not None:
+            _ = outcome.trace  # recording it may need the copy
+            if outcome.result.completed is not None and outcome.result.verdict != "violated":
+                program.answers.recheck_determinism()
+        return outcome
 
 
 def _measure_starvation(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
@@ -263,8 +285,9 @@ def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressL
     from precede.checker.prover.bmc import BoundedReport, check_bounded
     from precede.checker.prover.solver_lock import exclusive_solver
 
+    sends = options.fixed_sends
     with exclusive_solver():
-        result = check_bounded(problem, options.max_steps, options.sends, options.time_limit, text_callback(progress))
+        result = check_bounded(problem, options.max_steps, sends, options.time_limit, text_callback(progress))
     return BoundedReport(result)
 
 
@@ -299,7 +322,7 @@ def check(
     writers: int | None = None,
     reload: int = 0,
     processes: int | None = None,
-    sends: int | None = None,
+    sends: int | Literal["auto"] | None = None,
     sends_per_process: int | None = None,
     dests: Dests | None = None,
     groups: str | None = None,
@@ -339,6 +362,9 @@ def check(
     names and defaults; `set` may be a mapping such as {"K": 5}, `property` one function or several, and `memory_limit`
     is in bytes. `trace` names a file for the shortest counterexample. A mistake raises a subclass of
     `precede.checker.support.errors.PrecedeError`, with the command's one-line message.
+
+    `sends="auto"` checks 1, 2, ... sends until a violation or a limit (by default 60 seconds), and answers for the last
+    bound that it finished. If a limit stops any other check, `completed` has the largest bound that was finished.
 
     `replica` takes the place of a model too: a class with `operations`, `receive` and `view`, or "file:Class"
     (docs/guides/libraries.md). It runs in a process of its own.

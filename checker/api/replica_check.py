@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, fields, replace
-from typing import Any
+from typing import Any, Literal
 
-from precede.checker.core.bounds import ReplicaBounds
+from precede.checker.core.bounds import MAX_SENDS, ReplicaBounds
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import DEFAULT_PROCESSES
 from precede.checker.core.programs import Program
@@ -18,7 +18,8 @@ from precede.checker.core.replicas.source import CLASS_MODEL, ReplicaClass, Repl
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.replay import ReplayResult
 from precede.checker.core.trace.values import printable
-from precede.checker.search.replicas import ReplicaOutcome, check_replicas
+from precede.checker.search.deepening import check_deepest_bound, check_with_smaller_bounds, show_progress
+from precede.checker.search.replicas import ReplicaOutcome, build_replica_series, check_replicas
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import STARTING, ProgressLine, format_progress, text_callback
 from .problem_options import Property
@@ -33,7 +34,7 @@ class ReplicaOptions:
     subject: Program | ReplicaClass
     answer_limit: float | None = None
     processes: int = DEFAULT_PROCESSES
-    sends: int | None = None
+    sends: int | Literal["auto"] | None = None
     sends_per_process: int | None = None
     channel: str | None = None
     duplicates: int = 0
@@ -64,6 +65,7 @@ class ReplicaOptions:
         names = ("sends", "sends_per_process", "channel", "duplicates", "losses", "reloads", "writers")
         with _open_source(self.subject, self.answer_limit) as source, Replicas(source, processes) as replicas:
             bounds = {name: getattr(self, name) for name in names}
+            bounds["sends"] = MAX_SENDS if self.sends == "auto" else self.sends
             yield build_replica_problem(replicas, self.operations, self.properties, **bounds)
 
 
@@ -72,7 +74,13 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
     text_callback(progress)(STARTING)
     with options.open_problem() as problem:
         limits = Limits(options.max_states, options.time_limit, options.memory_limit, workers=options.workers)
-        return replace(check_replicas(problem, limits, progress), verbose=options.verbose)
+        series = build_replica_series(problem, limits)
+        show = show_progress(series, progress)
+        if options.sends == "auto":
+            outcome = check_deepest_bound(series, show)
+        else:
+            outcome = check_with_smaller_bounds(lambda watch: check_replicas(problem, limits, watch), series, show)
+        return replace(outcome, verbose=options.verbose)
 
 
 def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | None = None) -> Report:
@@ -81,7 +89,8 @@ def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | No
 
     show = text_callback(progress)
     with options.open_problem() as problem:
-        fault_sends = options.sends or max(problem.bounds.sends - 1, 1)  # each fault multiplies the runs
+        sends = problem.bounds.sends
+        fault_sends = sends if options.sends else max(sends - 1, 1)  # each fault multiplies the runs
         return find_replica_assumptions(
             problem, fault_sends, lambda where, counts: show(f"{where}: {format_progress(counts)}")
         )

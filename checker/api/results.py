@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Protocol, Self, cast
+from typing import TYPE_CHECKING, Any, Protocol, Self, TypedDict, cast
 
 from precede.checker.core.result import Result
 from precede.checker.support.stop_reason import StopReason, reason_of
@@ -63,6 +63,15 @@ class PropertyVerdict(Protocol):
         """After `check`: the number of steps of the counterexample, or None."""
 
 
+class CompletedBound(TypedDict):
+    """The number of sends that a stopped check has completed, with the verdicts there: in all, and by property."""
+
+    sends: int
+    verdict: str
+    properties: dict[str, str]
+    warnings: list[str]
+
+
 class Checked(str):
     """The result of `check`. It is true if the properties hold.
 
@@ -83,6 +92,10 @@ class Checked(str):
     complete: bool
     stopped: str | None
     """Why the search ended early, as a sentence; None if it did not."""
+    completed: CompletedBound | None
+    """After a limit: the largest smaller bound that was explored in full. `result.completed` has its counts too."""
+    auto_stopped: str | None
+    """With `sends="auto"`: why no larger bound was completed."""
     distinct_states: int | None
     transitions: int | None
     depth: int | None

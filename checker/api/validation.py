@@ -24,10 +24,11 @@ KEYWORDS = {
 
 
 class Integer(NamedTuple):
-    """An integer from `least` to `most`."""
+    """An integer from `least` to `most`, or one of `words`."""
 
     least: float = -inf
     most: float = inf
+    words: tuple[str, ...] = ()
 
 
 class Number:
@@ -58,8 +59,11 @@ def validate(options: Any, rules: Mapping[str, Rule]) -> None:
     for name in changed_fields(options):
         value, rule = getattr(options, name), rules.get(name)
         if isinstance(rule, Integer):
+            if isinstance(value, str) and value in rule.words:
+                continue
             if not isinstance(value, Integral):
-                raise UsageError(f"{KEYWORDS.get(name, name)}={value!r}: give an integer")
+                others = "".join(f' or "{word}"' for word in rule.words)
+                raise UsageError(f"{KEYWORDS.get(name, name)}={value!r}: give an integer{others}")
             if not rule.least <= int(value) <= rule.most:
                 allowed = f"at least {rule.least}" if rule.most == inf else f"{rule.least} to {rule.most}"
                 raise UsageError(f"{flag_of(name)} {value}: give {allowed}")

@@ -9,10 +9,30 @@ from typing import Any, get_args
 import click
 
 from precede.checker.api.model_check import CheckOptions, Engine, SearchOrder, run_check
-from precede.checker.core.problem import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
+from precede.checker.core.problem import (
+    AUTO_SECONDS,
+    DEFAULT_RUNS,
+    DEFAULT_SENDS,
+    DEFAULT_STARVATION_SENDS,
+    DEFAULT_STEPS,
+)
 from .options import apply_options, json_option, limit_options, parse_values, problem_options, run_options
 from .programs import program_options, reload_option, replica_options
 from .result_output import run_and_report
+
+
+class Sends(click.ParamType[int | str]):
+    """A number of sends, or auto."""
+
+    name = "sends"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int | str:
+        """Return the integer, or "auto"."""
+        try:
+            return "auto" if value == "auto" else int(value)
+        except ValueError:
+            self.fail(f"{value!r} is not a valid integer, nor auto", param, ctx)
+
 
 check_options = apply_options(
     problem_options,
@@ -70,6 +90,15 @@ def check(trace_target: str | None, json_target: str | None, **values: Any) -> i
     exit code is the verdict.
     """
     return run_and_report(run_check, CheckOptions(**values), trace_target, json_target)
+
+
+for option in check.params:
+    if isinstance(option, click.Option) and option.name == "sends":
+        option.type = Sends()
+        option.help = (
+            f"Sends in the whole run, at most; auto goes as far as the limits allow, by default for {AUTO_SECONDS} s.  "
+            f"[default: {DEFAULT_SENDS}; for TotalOrder 2]"
+        )
 
 
 def _make_alias(name: str, flag: str, **defaults: Any) -> click.Command:

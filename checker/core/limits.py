@@ -7,6 +7,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from types import FrameType
 from typing import Any
@@ -31,7 +32,7 @@ class Limits:
     spent: float = 0.0
     """The part of `seconds` that earlier searches for the same problem have used."""
     is_nested: bool = False
-    """Whether this search runs inside another one, which keeps handling the signals."""
+    """Whether this search runs inside another one, which keeps handling the signals and stops it too."""
     workers: int | None = None
     """How many processors the search may keep busy. None: as many as the enclosing check, by default all."""
 
@@ -47,6 +48,7 @@ GRACE_SECONDS = 2.0
 
 _pending_signals: list[list[int]] = []
 """For each active `forward_signals`, innermost last: the signals that have stopped a search."""
+_innermost: ContextVar[LimitMonitor | None] = ContextVar("innermost monitor", default=None)
 
 
 @contextmanager
@@ -97,8 +99,10 @@ class LimitMonitor:
         self._old_handlers: dict[int, Any] = {}
         self._has_alarm = False
         self._running_call: FrameType | None = None
+        self._outer = _innermost.get() if limits.is_nested else None
 
     def __enter__(self) -> LimitMonitor:
+        self._token = _innermost.set(self)
         if threading.current_thread() is threading.main_thread() and not self.limits.is_nested:
             for number in (signal.SIGINT, signal.SIGTERM):
                 if not _pending_signals or signal.getsignal(number) not in (signal.SIG_IGN, None):
@@ -113,6 +117,7 @@ class LimitMonitor:
         return self
 
     def __exit__(self, *raised: object) -> None:
+        _innermost.reset(self._token)
         if self._has_alarm:
             set_alarm(0)
         for number, handler in self._old_handlers.items():
@@ -135,7 +140,8 @@ class LimitMonitor:
             return
         previous_call, self._running_call = self._running_call, find_user_call_frame(frame)
         is_stuck = not is_interrupt(self.reason) or (previous_call is not None and previous_call is self._running_call)
-        if not paused_for() and self.is_interrupted() and is_stuck:
+        is_reporting = (_innermost.get() or self).finished  # a nested search is building its result
+        if not paused_for() and self.is_interrupted() and is_stuck and not is_reporting:
             raise Aborted
         is_running = self.reason is None and not paused_for()
         seconds_left = self._seconds_left() if self.limits.seconds and is_running else 0.0
@@ -144,6 +150,7 @@ class LimitMonitor:
     def record(self, aborted: Aborted) -> None:
         """Add to the reason which activity was aborted."""
         self.reason = (self.reason or INTERRUPTED) + f"; {aborted}"
+        self.reason.is_aborted = True
 
     @property
     def seconds(self) -> float:
@@ -157,6 +164,8 @@ class LimitMonitor:
         """Return whether a signal or the time limit demands a stop; cheap enough to call for every model call."""
         if self.reason is None and self.limits.seconds is not None and self._seconds_left() < 0:
             self.reason = time_is_up(self.limits.seconds)
+        if self.reason is None and self._outer is not None and self._outer.is_interrupted():
+            self.reason = self._outer.reason
         return self.reason is not None
 
     def must_stop(self, states: int, transitions: int, frontier: int, depth: int, engine: str = "") -> bool:

@@ -24,6 +24,8 @@ DEFAULT_PROCESSES = 3
 DEFAULT_SENDS = 4
 TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
 """The default bound for TotalOrder. Unless senders address themselves, two senders share two receivers only among 4."""
+AUTO_SECONDS = 60
+"""The time limit of `--sends auto` if no limit is given."""
 DEFAULT_RUNS = 10_000
 """The default number of runs of a directed (guided random) search."""
 DEFAULT_STEPS, MAX_STEPS, MAX_Z3_PROCESSES = 8, 40, 6

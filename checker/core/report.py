@@ -13,7 +13,7 @@ from rich.console import Console, ConsoleOptions, RenderableType
 from rich.segment import Segment
 from rich.text import Text
 
-from precede.checker.support.progress import format_bytes
+from precede.checker.support.progress import format_bytes, join_with_and
 from precede.models import Model
 from .bounds import Bounds, ReplicaBounds, describe_send_atomicity
 from .departures import qualify_title
@@ -157,8 +157,7 @@ def warning_lines(warnings: Iterable[str]) -> list[Text]:
     return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
 
 
-def format_verdict(result: Result) -> str:
-    """Format the verdict as one sentence, with its bound and its assumptions."""
+def _describe_runs(result: Result) -> str:
     runs = describe_bounds(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
@@ -166,6 +165,12 @@ def format_verdict(result: Result) -> str:
         runs += f", {result.restriction}"
     if result.symmetry == "assumed":
         runs += ", assuming process symmetry"
+    return runs
+
+
+def format_verdict(result: Result) -> str:
+    """Format the verdict as one sentence, with its bound and its assumptions."""
+    runs = _describe_runs(result)
     if result.verdict == "holds" and isinstance(result.bounds, ReplicaBounds):
         is_checked = any(p.name == "Convergence" for p in result.properties)
         return f"holds for all runs of {runs}{'' if is_checked else '; Convergence was not checked'}"
@@ -179,6 +184,18 @@ def format_verdict(result: Result) -> str:
     if result.complete and any(p.empty for p in result.properties):
         return f"incomplete: {explain_incomplete(result)}; in runs of {runs}"
     return f"incomplete: {explain_incomplete(result)}; no violation found so far in runs of {runs}"
+
+
+def format_completed(completed: Result) -> str:
+    """Format the largest bound that a stopped search has completed, with the verdict on each property there."""
+    wordings = {"holds": ("holds", "hold"), "violated": ("is violated", "are violated")}
+    names: dict[tuple[str, str], list[str]] = {}
+    for p in completed.properties:
+        other = ("is left open", "are left open") if p.verdict == "incomplete" and not p.empty else None
+        wording = wordings.get(p.verdict) or other or ("has nothing to check", "have nothing to check")
+        names.setdefault(wording, []).append(p.name)
+    verdicts = "; ".join(f"{join_with_and(group)} {wording[len(group) > 1]}" for wording, group in names.items())
+    return f"largest completed bound: {_describe_runs(completed)}; there {verdicts}"
 
 
 def explain_incomplete(result: Result) -> str:
@@ -208,7 +225,13 @@ def result_lines(
     title += readings_suffix(result.readings, None if verbose else model)
     heading = Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)
     verdict = [Text(format_verdict(result), style=STYLES[result.verdict])]
-    verdict += warning_lines(result.warnings)
+    warnings = result.warnings
+    if result.completed is not None:
+        verdict.append(Text(format_completed(result.completed)))
+        warnings = list(dict.fromkeys((*warnings, *result.completed.warnings)))
+    if result.auto_stopped not in (None, result.stopped):
+        verdict.append(Text(f"--sends auto went no further: {result.auto_stopped}"))
+    verdict += warning_lines(warnings)
     verdict += [Text(f"reading: {notice}") for notice in result.departures]
     summary = [Text(), *property_lines(result.properties, counterexample_heading(result))]
     if result.verdict == "violated" and not result.complete:

@@ -234,6 +234,10 @@ class Result:
     """What else restricts the runs that were searched, such as "timers that fire only when no packet is in transit"."""
     caveats: tuple[str, ...] = ()
     """For a program: what precede could not control. In JSON they are among the warnings."""
+    completed: Result | None = None
+    """After a limit or Ctrl-C: the result for the largest smaller number of sends that was explored in full."""
+    auto_stopped: str | None = None
+    """With `--sends auto`: why no larger bound was completed."""
 
     def __post_init__(self) -> None:
         if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
@@ -284,6 +288,11 @@ class Result:
         """Render the verdicts and the first counterexample in a notebook."""
         return html_renderers[-1](self)
 
+    def summarize(self) -> dict[str, Any]:
+        """Return the number of sends, the verdicts and the warnings, as in the JSON field `completed`."""
+        verdicts = {p.name: p.verdict for p in self.properties}
+        return {"sends": self.bounds.sends, "verdict": self.verdict, "properties": verdicts, "warnings": self.warnings}
+
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `--json`; the package `formats` describes its fields."""
         properties = {
@@ -302,6 +311,8 @@ class Result:
             search=self.search,
             complete=self.complete,
             stopped=self.stopped,
+            completed=self.completed and self.completed.summarize(),
+            auto_stopped=self.auto_stopped,
             model=self.model,
             program=self.program,
             readings=self.readings,

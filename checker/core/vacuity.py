@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from .result import EventCounts, PropertyResult
+from .result import EventCounts, PropertyResult, Result
 
 if TYPE_CHECKING:
     from precede.models import Model
@@ -53,6 +53,20 @@ def _downgrade(result: PropertyResult, item: str | UserProperty, counts: EventCo
         return result
     note = f"nothing was checked: {explain_vacuity(counts, model)}"
     return replace(result, verdict="incomplete", note=note, empty=True)
+
+
+def downgrade_single_send(result: Result) -> Result:
+    """Return the result without `holds` on the order of messages if its bound, which precede chose, is one send."""
+    if result.bounds.sends > 1:
+        return result
+    note = "nothing was checked: one message cannot be out of order"
+    properties = tuple(
+        replace(p, verdict="incomplete", note=note, empty=True)
+        if p.verdict == "holds" and p.name in ("CausalOrder", "TotalOrder")
+        else p
+        for p in result.properties
+    )
+    return replace(result, properties=properties)
 
 
 def explain_vacuity(counts: EventCounts, model: Model) -> str:

@@ -59,7 +59,7 @@ def check_task(options: CheckOptions) -> Task:
         case Mode.SIZES:
             return SizesTask(problem, problem.limits or Limits())
         case Mode.Z3:
-            return BmcTask(problem.calls, problem.bounds, options.max_steps, options.sends, options.time_limit)
+            return BmcTask(problem.calls, problem.bounds, options.max_steps, options.fixed_sends, options.time_limit)
         case Mode.DIRECTED:
             return DirectedSearchTask(problem, options.max_runs, options.seed, options.time_limit)
     return CheckTask(problem)

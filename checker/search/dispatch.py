@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 import warnings
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from math import log
@@ -17,6 +18,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
 from precede.checker.core.properties import is_global, property_name
 from precede.checker.core.result import Detail, Result
+from precede.checker.support.clock import search_time
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
 from precede.checker.support.stop_reason import StopReason, is_interrupt
 from .explicit.abstraction_levels import FULL
@@ -28,7 +30,8 @@ from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
 from .outcome import CheckOutcome
 from .program_search import search_program
-from .vacuity_checks import OnProgress, add_sending_report, downgrade_unfinished_scenario
+from .series import OnProgress, SearchSeries, SmallSearch
+from .vacuity_checks import add_sending_report, downgrade_unfinished_scenario
 
 CALLED_IN_NO_RUN = Detail(
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
@@ -49,50 +52,92 @@ MANY_RUNS_WARNING = (
     "--sends or --merge-states make it faster"
 )
 
+Series = SearchSeries[CheckOutcome]
 
-def model_check(problem: Problem, on_progress: OnProgress = None) -> Result:
+
+def model_check(problem: Problem, on_progress: OnProgress = None, series: Series | None = None) -> Result:
     """Check the properties of a problem with the requested engine, or with the most suitable one.
 
-    docs/internals/histories.md explains how `auto` chooses. Raises UsageError if the requested
-    engine does not apply, and ModelError if the model breaks its contract.
+    docs/internals/histories.md explains how `auto` chooses; it reads and extends the problem's `series`. Raises
+    UsageError if the requested engine does not apply, and ModelError if the model breaks its contract.
     """
+    series = series or build_series(problem)
     program = problem.calls.program
     if program is None:
         try:
-            return downgrade_unfinished_scenario(problem, _choose_engine_and_search(problem, on_progress), on_progress)
+            result = _choose_engine_and_search(problem, on_progress, series)
+            return downgrade_unfinished_scenario(problem, result, on_progress)
         except UsageError as error:
             if problem.search.assume_symmetry and str(error).startswith("--symmetry"):
                 raise UsageError(f"--assume-{str(error).removeprefix('--')}") from None
             raise
 
     def search(problem: Problem) -> Result:
-        return downgrade_unfinished_scenario(problem, _search_short_runs_first(problem, on_progress), on_progress)
+        result = _search_short_runs_first(problem, on_progress, series)
+        return downgrade_unfinished_scenario(problem, result, on_progress)
 
     with program:
         return search_program(problem, program, search, on_progress)
 
 
-def _search_short_runs_first(problem: Problem, on_progress: OnProgress) -> Result:
+def check_problem(problem: Problem, on_progress: OnProgress = None, series: Series | None = None) -> CheckOutcome:
+    """Run `model_check`, then look for blocked senders. Raises the errors of `model_check`."""
+    result = add_sending_report(problem, model_check(problem, on_progress, series), on_progress)
+    return CheckOutcome(problem, replace(result, notes=(*result.notes, *problem.notes)))
+
+
+def _check_properties(problem: Problem, on_progress: OnProgress, series: Series) -> CheckOutcome:
+    return CheckOutcome(problem, model_check(problem, on_progress, series))
+
+
+def build_series(
+    problem: Problem, check: Callable[[Problem, OnProgress, Series], CheckOutcome] = _check_properties
+) -> Series:
+    """Return the empty series of small searches of a problem. Each will be made by `check`."""
+
+    def run(sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> CheckOutcome:
+        bounds, search = replace(problem.bounds, sends=sends), replace(problem.search, engine=engine)
+        calls = ModelCalls(problem.calls.loaded, bounds)
+        return check(replace(problem, calls=calls, bounds=bounds, search=search, limits=limits), on_progress, series)
+
+    series: Series = SearchSeries(run, problem.bounds, problem.limits or Limits(), problem.search.engine)
+    return series
+
+
+def copy_program(problem: Problem) -> Problem:
+    """Return the problem with a copy of its program, if it has one, for searches that run while another is paused.
+
+    The copy has its own processes and answers. It leaves the final test of determinism to the original.
+    """
+    if problem.calls.program is None:
+        return problem
+    program = replace(problem.calls.program)
+    program.answers.is_rechecked = False
+    return replace(problem, calls=ModelCalls(replace(problem.calls.loaded, model=program), problem.bounds))
+
+
+def _search_short_runs_first(problem: Problem, on_progress: OnProgress, series: Series) -> Result:
     """Search a program. A bug in a short run is reported at once, without waiting for the other properties."""
     limits = problem.limits or Limits()
     if problem.search != AUTO_SEARCH or limits.states is not None:
-        return _choose_engine_and_search(problem, on_progress)
+        return _choose_engine_and_search(problem, on_progress, series)
     short = replace(problem, limits=replace(limits, states=INITIAL_SEARCH_STATES))
-    first = _choose_engine_and_search(short, on_progress)
+    first = _choose_engine_and_search(short, on_progress, series)
     if first.complete or (first.distinct_states or 0) < INITIAL_SEARCH_STATES:
         return first
     if first.verdict == "violated":
         return replace(first, stopped="a violation was found; --engine states goes on to decide the other properties")
     program = problem.calls.program
-    if program and not program.merge_states and (any(problem.bounds.faults) or program.answers.sends_extra_packets):
+    has_many_runs = program and (any(problem.bounds.faults) or program.answers.sends_extra_packets)
+    if program and has_many_runs and not program.merge_states and not limits.is_nested:
         warnings.warn(MANY_RUNS_WARNING, stacklevel=1)
     limits = replace(limits, spent=first.seconds)
-    result = _choose_engine_and_search(replace(problem, limits=limits), on_progress)
+    result = _choose_engine_and_search(replace(problem, limits=limits), on_progress, series)
     return replace(result, seconds=first.seconds + result.seconds)
 
 
 @retry_with_forwarding
-def _choose_engine_and_search(problem: Problem, on_progress: OnProgress) -> Result:
+def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series: Series) -> Result:
     """Run the requested engine. For `auto`, choose by the kind of problem and, if needed, by small trial searches."""
     search = problem.search
     if search.engine == "histories" and search.order != "bfs":
@@ -101,7 +146,7 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress) -> Resu
         raise UsageError(f"--engine histories keeps no global states, and so no {search.keep}; use --engine states")
     if search.symmetry:
         require_symmetric_problem(problem.calls, problem.bounds, problem.properties, problem.scenario)
-    engines = _EngineRunner(problem.limits or Limits(), on_progress)
+    engines = _EngineRunner(problem.limits or Limits(), on_progress, series)
     if search.engine == "histories" and (reason := explain_hand_over(problem.calls, problem.bounds)):
         result = engines.run_states(problem)
         return replace(result, notes=(*result.notes, f"{reason}, so global states were searched instead of histories"))
@@ -119,8 +164,9 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress) -> Resu
 class _EngineRunner:
     """Runs several searches, one after another, within the time and state limits of one problem."""
 
-    def __init__(self, limits: Limits, on_progress: OnProgress) -> None:
+    def __init__(self, limits: Limits, on_progress: OnProgress, series: Series) -> None:
         self.limits = limits
+        self.series = series
         self.on_progress = on_progress
         self.seconds = 0.0
         self.interrupted: str | None = None
@@ -158,12 +204,12 @@ class _EngineRunner:
             return self._account_for(closure).symmetry == "verified" and INEXACT_NOTE not in closure.notes
         return False
 
-    def run_histories(self, problem: Problem, shorter_within: int, max_states: int | None = None) -> Result:
-        """Run the histories engine, on about `max_states` local states at most if that is given."""
+    def run_histories(self, problem: Problem, shorter_within: int) -> Result:
+        """Run the histories engine, and look for shorter counterexamples among `shorter_within` global states."""
         started = time.monotonic()
         try:
             result = explore_histories(
-                problem.calls, problem.bounds, problem.properties, limits=self._remaining_limits(max_states),
+                problem.calls, problem.bounds, problem.properties, limits=self._remaining_limits(None),
                 on_progress=self.on_progress, by_symmetry=problem.search.symmetry, shorter_within=shorter_within,
                 scenario=problem.scenario, assume_symmetry=problem.search.assume_symmetry,
             )  # fmt: skip
@@ -171,6 +217,16 @@ class _EngineRunner:
             self.seconds += time.monotonic() - started
             raise
         return self._account_for(result)
+
+    def run_trial(self, sends: int, engine: str, max_states: int) -> SmallSearch[CheckOutcome]:
+        """Return the small search with `sends` sends from the series, which runs it on about `max_states` at most."""
+        started = search_time()
+        try:
+            trial = self.series.search(sends, engine, self._remaining_limits(max_states), self.on_progress)
+        finally:
+            self.seconds += search_time() - started
+        self._account_for(replace(trial.result, seconds=0.0))
+        return trial
 
     def with_totals(self, result: Result) -> Result:
         """Return the result with the total time of all searches, and with the interrupt that stopped any of them."""
@@ -224,22 +280,22 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
     return _merge_violations(first, engines.run_states(problem))
 
 
-def _with_sends(problem: Problem, sends: int) -> Problem:
-    bounds = replace(problem.bounds, sends=sends)
-    return replace(problem, calls=ModelCalls(problem.calls.loaded, bounds), bounds=bounds)
-
-
 def _is_small_problem(problem: Problem, engines: _EngineRunner) -> bool:
     """Return whether the state count, extrapolated from one and two sends, is below `SMALL_PROBLEM_STATES`."""
     if problem.bounds.sends <= 2:
         return True
-    counting = replace(problem, properties=())
-    try:
-        results = [engines.run_states(_with_sends(counting, sends), SHORT_SEARCH_STATES) for sends in (1, 2)]
-    except ModelError:  # the state engine reports it, unless it finds its counterexamples first
-        return True
-    count_1, count_2 = (result.distinct_states or 1 for result in results)
-    return log(count_2) + log(count_2 / count_1) * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
+    # with transmissions, `_is_histories_faster` needs these searches too
+    max_states = SMALL_PROBLEM_STATES if needs_transmissions(problem.calls, problem.bounds) else SHORT_SEARCH_STATES
+    counts = []
+    for sends in (1, 2):
+        try:
+            result = engines.run_trial(sends, "states", max_states).result
+        except (ModelError, PropertyError):  # the state engine reports it, unless it finds its counterexamples first
+            return True
+        if result.stop_reason is StopReason.STATE_LIMIT:
+            return False
+        counts.append(log(result.distinct_states or 1))
+    return counts[1] + (counts[1] - counts[0]) * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
 
 
 def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
@@ -247,17 +303,18 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
 
     Histories count a process state again for each way in which acknowledgements led to it, so either engine may win.
     """
+    names = set(map(property_name, problem.properties))
     with suppress(ModelError, PropertyError):
         for sends in range(2, problem.bounds.sends) if problem.scenario is None else ():
-            small = _with_sends(problem, sends)
-            states = engines.run_states(small, SMALL_PROBLEM_STATES)
-            if small.calls.forwards:
+            trial = engines.run_trial(sends, "states", SMALL_PROBLEM_STATES)
+            count = trial.result.distinct_states or 1
+            if trial.outcome.problem.calls.forwards:
                 return False
-            if (states.distinct_states or 0) >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
-                histories = engines.run_histories(small, shorter_within=0, max_states=states.distinct_states)
-                verdicts = zip(histories.properties, states.properties, strict=True)
-                decides = all(own.verdict != "incomplete" or other.verdict == "violated" for own, other in verdicts)
-                return histories.stopped is None and decides and histories.effort < (states.distinct_states or 0)
+            if count >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
+                histories = engines.run_trial(sends, "histories", count).result
+                verdicts = zip(histories.properties, trial.result.properties, strict=True)
+                left_open = {h.name for h, s in verdicts if h.verdict == "incomplete" and s.verdict != "violated"}
+                return histories.stopped is None and not left_open & names and histories.effort < count
     return False
 
 
@@ -302,9 +359,3 @@ def _merge_results(histories: Result, states: Result) -> Result:
         notes=(*histories.notes, Detail(f"{', '.join(by_name)}: checked on global states (engine states)")),
         **{name: getattr(states, name) for name in counts},
     )
-
-
-def check_problem(problem: Problem, on_progress: OnProgress = None) -> CheckOutcome:
-    """Run `model_check`, then look for blocked senders. Raises the errors of `model_check`."""
-    result = add_sending_report(problem, model_check(problem, on_progress), on_progress)
-    return CheckOutcome(problem, replace(result, notes=(*result.notes, *problem.notes)))

@@ -1,28 +1,21 @@
 """Estimates the time and memory of a running search once it turns out to be long (docs/guides/estimates.md).
 
-The search pauses while *small searches* solve the same problem with 1, 2, ... sends. Their sizes are extrapolated to
-the full bound, scaled by the measured speed, and rounded so that the report claims no false precision. The engine is
-"states", which enumerates global states, or "histories", which combines the local states of single processes.
+The search pauses while the `series` of *small searches* solves the problem with 1, 2, ... sends. Their sizes are
+extrapolated to the full bound, scaled by the measured speed, and rounded so that the report claims no false precision.
 """
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
-from dataclasses import replace
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
-from precede.checker.support.errors import PrecedeError
-from precede.checker.support.portable import free_memory
+from precede.checker.support.portable import free_memory, use_workers
 from precede.checker.support.progress import Progress, counted, format_bytes
-from .explicit import parallel_calls
-from .explicit.explore import explore
-from .histories.explore import explore_histories
+from .dispatch import Series, build_series, copy_program
 
 __all__ = ["Forecast"]
 
@@ -132,37 +125,6 @@ def measure_progress(progress: Progress, calls: ModelCalls) -> SearchSize:
     return SearchSize(progress.states, progress.transitions, sum(calls.marks.values()))
 
 
-def run_small_search(problem: Problem, engine: str, sends: int, seconds: float) -> SearchSize | None:
-    """Return the size of the search with `sends` sends; None if it fails, ends early or exceeds `seconds`."""
-    limits = Limits(seconds=seconds, is_nested=True)
-    bounds, loaded, options = replace(problem.bounds, sends=sends), problem.calls.loaded, problem.search
-    if problem.calls.program:  # a copy has its own processes and answers
-        loaded = replace(loaded, model=replace(problem.calls.program))
-    sizes: list[SearchSize] = []
-
-    def record(progress: Progress) -> None:
-        if progress.engine == engine:
-            sizes.append(measure_progress(progress, calls))
-
-    was_disabled, parallel_calls.forking_disabled = parallel_calls.forking_disabled, True
-    try:
-        calls = ModelCalls(loaded, bounds)
-        with calls.program or nullcontext():
-            if engine == "histories":
-                result = explore_histories(
-                    calls, bounds, problem.properties, limits=limits, on_progress=record, by_symmetry=options.symmetry,
-                    assume_symmetry=options.assume_symmetry, shorter_within=0,
-                )  # fmt: skip
-            else:
-                keep = "orbits" if options.symmetry else "rows"
-                result = explore(calls, bounds, problem.properties, keep=keep, limits=limits, on_progress=record)
-    except PrecedeError:  # the waiting search makes the same calls, and reports the failure itself
-        return None
-    finally:
-        parallel_calls.forking_disabled = was_disabled
-    return max(sizes, key=lambda size: size.steps, default=None) if result.stopped is None else None
-
-
 def format_estimate(estimate: Estimate, problem: Problem, engine: str, available: int) -> list[str]:
     """Format the estimate, and a warning for each limit that the search may reach. `available` is in bytes."""
     seconds, memory, error, known = estimate
@@ -229,71 +191,76 @@ def is_huge(bounds: Bounds) -> bool:
 class Forecast:
     """A progress callback for the searches of one problem; it passes the lines of each estimate to `say`.
 
-    Searches that follow a scenario, walk at random or stop at a number of states get no estimate.
+    Searches that follow a scenario, walk at random or stop at a number of states get no estimate. `series` is the
+    problem's series of small searches, if others use it too.
     """
 
-    def __init__(self, question: Problem, say: Callable[[str], None]) -> None:
+    def __init__(self, question: Problem, say: Callable[[str], None], series: Series | None = None) -> None:
         self.reported: Estimate | None = None
         """The estimate that was last reported for the running search."""
         self._problem = question
         self._say = say
-        self._sends = min(question.bounds.sends, question.bounds.processes * question.bounds.per_process)
+        self._series = series or build_series(copy_program(question))
         self._last: Progress | None = None
         self._lines: list[str] = []
-        self._sizes: list[SearchSize] = []
         self._base_memory = self._available_memory = 0
-        self._start_time = self._next_estimate_time = 0.0
+        self._start_time = self._earlier_pauses = self._next_estimate_time = 0.0
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress, and make an estimate if one is due."""
-        if not progress.engine or not progress.states or self._problem.scenario is not None:
+        if (
+            not progress.engine
+            or not progress.states
+            or self._problem.scenario is not None
+            or self._series.running_sends
+        ):
             return
         if self._last is None or self._last.engine != progress.engine:
             self._base_memory = progress.memory_bytes
-            self._sizes, self._lines, self.reported = [], [], None
+            self._lines, self.reported = [], None
             self._restart_clock(progress)
         elif progress.transitions < self._last.transitions:  # the engine starts again, with more detailed pasts
             self._restart_clock(progress)
         self._last = progress
         seconds = progress.seconds - self._start_time
         if seconds >= self._next_estimate_time:
-            paused = time.monotonic()
-            self._report(self._estimate(progress, seconds), progress)
-            self._start_time += time.monotonic() - paused
+            paused = self._series.extension_seconds - self._earlier_pauses
+            self._report(self._estimate(progress, seconds - paused), progress)
             self._next_estimate_time = seconds * REPEAT_FACTOR
 
     def _restart_clock(self, progress: Progress) -> None:
-        self._start_time = progress.seconds
+        self._start_time, self._earlier_pauses = progress.seconds, self._series.extension_seconds
         self._next_estimate_time = HUGE_BOUND_DELAY if is_huge(self._problem.bounds) else FIRST_DELAY
 
     def _estimate(self, progress: Progress, seconds: float) -> Estimate | None:
         """Scale the `seconds` and the memory used so far to the extrapolated size; None without a small search."""
-        costs, sizes = COSTS[progress.engine], self._sizes
+        engine, series = progress.engine, self._series
+        costs, max_sends = COSTS[engine], series.max_sends
         if not self._problem.calls.loaded.built_in:
             costs = costs._replace(steps_per_call=costs.steps_per_call * USER_CALL_FACTOR)
         done = measure_progress(progress, self._problem.calls)
 
-        def seconds_for(sends: int) -> float:
-            return seconds * costs.time_cost(extrapolate_size(sizes, sends)) / costs.time_cost(done)
+        def list_sizes() -> list[SearchSize]:
+            return [measure_progress(s.peaks[engine], s.outcome.problem.calls) for s in series.list_finished(engine)]
 
-        end = time.monotonic() + max(MAX_PAUSE, TIME_SHARE * seconds)
-        while (sends := len(sizes) + 1) < self._sends and (left := end - time.monotonic()) > 0:
-            if sends > 2 and seconds_for(sends) > min(left, TIME_SHARE * seconds_for(self._sends)):
-                break
-            size = run_small_search(self._problem, progress.engine, sends, left)
-            if size is None:
-                break
-            sizes.append(size)
-        if not sizes:
+        def seconds_for(sends: int) -> float:
+            return seconds * costs.time_cost(extrapolate_size(list_sizes(), sends)) / costs.time_cost(done)
+
+        def is_worth(sends: int, left: float) -> bool:
+            return sends <= 2 or seconds_for(sends) <= min(left, TIME_SHARE * seconds_for(max_sends))
+
+        with use_workers(1):  # the workers belong to the paused search
+            series.extend(max(MAX_PAUSE, TIME_SHARE * seconds), engine, is_worth)
+        if not (sizes := list_sizes()):
             return None
         growth = max(0, progress.memory_bytes - self._base_memory)
         per_state = max(growth - BUFFER_BYTES, growth / 2) / costs.memory_cost(done)
-        total_size = extrapolate_size(sizes, self._sends)
+        total_size = extrapolate_size(sizes, max_sends)
         memory = progress.memory_bytes + per_state * max(0.0, costs.memory_cost(total_size) - costs.memory_cost(done))
-        total = max(seconds, seconds_for(self._sends))
-        if progress.engine == "states" and searches_cycles(self._problem):
+        total = max(seconds, seconds_for(max_sends))
+        if engine == "states" and searches_cycles(self._problem):
             total, memory = total * CYCLES_TIME, memory + total_size.steps * CYCLES_BYTES
-        return Estimate(total, memory, error_factor(len(sizes), self._sends), len(sizes))
+        return Estimate(total, memory, error_factor(len(sizes), max_sends), len(sizes))
 
     def _report(self, estimate: Estimate | None, progress: Progress) -> None:
         """Report the first estimate of a long search, and a later one if it differs much."""

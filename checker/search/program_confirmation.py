@@ -51,7 +51,7 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
     ends: list[Node] = []
     properties = tuple(_confirm_property(found, problem, program, ends) for found in result.properties)
     answers = program.answers
-    if ends or result.verdict == "holds":
+    if ends or (result.verdict == "holds" and answers.is_rechecked):
         answers.recheck_determinism(ends)
     notes: list[str] = [
         Detail(

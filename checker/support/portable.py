@@ -146,6 +146,14 @@ def current_memory(process: int | None = None) -> int:
         return 0
 
 
+def release_memory() -> None:
+    """Return freed memory to the system, so that `current_memory` no longer counts it. Only glibc needs this."""
+    import ctypes
+
+    with suppress(OSError, AttributeError, TypeError):
+        ctypes.CDLL(None).malloc_trim(0)
+
+
 def free_memory(cgroup: Path = Path("/sys/fs/cgroup")) -> int:
     """Return the bytes that this process can still allocate without swapping or exceeding its container's limit."""
     import psutil

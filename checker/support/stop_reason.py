@@ -24,6 +24,8 @@ class Stopped(str):
     """The value of a result's `stopped`: a sentence that also carries its `reason`."""
 
     reason: StopReason
+    is_aborted = False
+    """Whether the search did not stop by itself, so that something was broken off."""
 
     def __new__(cls, sentence: str, reason: StopReason = StopReason.OTHER) -> Stopped:
         """Attach `reason` to `sentence`."""

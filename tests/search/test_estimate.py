@@ -19,6 +19,7 @@ from precede.checker.core.problem import build_problem
 from precede.checker.search import estimate
 from precede.checker.search.estimate import NO_ESTIMATE, Estimate, Forecast, extrapolate_count, format_estimate
 from precede.checker.search.explicit import Limits
+from precede.checker.search.series import SearchSeries
 from precede.checker.support.portable import free_memory
 from precede.checker.support.progress import Progress
 
@@ -60,7 +61,7 @@ def test_time_and_memory_are_scaled_from_the_search_so_far(monkeypatch):
 
 
 def test_a_short_search_makes_no_small_searches(monkeypatch):
-    monkeypatch.setattr(estimate, "run_small_search", None)
+    monkeypatch.setattr(SearchSeries, "search", None)
     forecast = Forecast(build_problem("rst", sends=5), pytest.fail)
     for seconds in (0.0, 1.0, 4.9):
         forecast(Progress(1000, 1000, 1, 1, seconds, GIB, "states"))

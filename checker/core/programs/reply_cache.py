@@ -73,6 +73,8 @@ class ReplyCache:
         self.steps: dict[tuple[int, Input | Jump], Step] = {}
         """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
         self.sets_timers = False
+        self.is_rechecked = True
+        """Whether a verdict "holds" waits for `recheck_determinism`, which takes a second."""
         self._node_class = MergingNode if merge_states else Node
         self._roots: dict[tuple[int, int], Node] = {}
         self._replies: dict[bytes, Reply] = {}

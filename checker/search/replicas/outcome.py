@@ -25,6 +25,7 @@ from precede.checker.support.errors import ModelError
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress, join_with_and
 from precede.checker.support.stop_reason import OUT_OF_MEMORY, Stopped
+from ..series import OnProgress, SearchSeries
 from .findings import Finding, Findings
 from .sync import SyncSearch
 from .updates import UpdateSearch
@@ -106,6 +107,20 @@ def check_replicas(
         notes=tuple(_list_notes(problem, findings, stopped is None)),
     )  # fmt: skip
     return ReplicaOutcome(result, next(iter(runs.values()), None))
+
+
+def build_replica_series(problem: ReplicaProblem, limits: Limits) -> SearchSeries[ReplicaOutcome]:
+    """Return the empty series of searches with 1, 2, ... operations. Each starts replicas of its own."""
+
+    def run(sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> ReplicaOutcome:
+        bounds = replace(problem.bounds, sends=sends)
+        with Replicas(problem.replicas.source, bounds.processes) as replicas:
+            replicas.start()
+            return check_replicas(replace(problem, replicas=replicas, bounds=bounds), limits, on_progress)
+
+    series = SearchSeries(run, problem.bounds, limits, "replicas")
+    series.max_sends = min(series.max_sends, problem.bounds.writers * problem.bounds.per_process)
+    return series
 
 
 def _judge(name: str, trace: Trace | None, findings: Findings, stopped: str | None) -> PropertyResult:

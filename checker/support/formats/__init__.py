@@ -78,6 +78,13 @@ RESULT = Format(
         "search": "bfs, dfs or random; closure for the engine histories",
         "complete": "whether the whole bound was explored",
         "stopped": "what stopped the search; null when it is complete",
+        "completed": "after a limit or Ctrl-C, the largest smaller bound that was explored in full; else null",
+        "completed.sends": "its sends; the other bounds are those of `bounds`",
+        "completed.verdict": "the verdict within it",
+        "completed.properties": "by name",
+        "completed.properties.*": "the verdict on the property within it",
+        "completed.warnings": "the warnings on these verdicts, a string for each",
+        "auto_stopped": "with `--sends auto`, why no larger bound was completed; else null",
         "model": "the model as it was named",
         "program": 'the command of `--program`, where the model is called "program" or "replica"; for the model '
         '"replica-class" the class; else null',

@@ -1,0 +1,211 @@
+"""Answers from the series of small searches: the largest bound that a stopped check has completed, and `--sends auto`.
+
+Both work for models, programs and replicas. A run with few sends is also a run within any larger bound, so a
+counterexample from a small search is valid for the whole problem.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from math import inf
+from typing import Any, cast
+
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.problem import AUTO_SECONDS
+from precede.checker.core.result import Result
+from precede.checker.core.vacuity import downgrade_single_send
+from precede.checker.support.clock import search_time
+from precede.checker.support.errors import ConfigurationError, UsageError
+from precede.checker.support.portable import current_memory, free_memory, release_memory, use_workers
+from precede.checker.support.progress import Progress, ProgressLine, counted, format_progress
+from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
+from .estimate import REPEAT_FACTOR, TIME_SHARE, extrapolate_count
+from .series import OnProgress, Outcome, SearchSeries, SmallSearch
+
+FIRST_PAUSE = 6.0
+"""Seconds until a check first pauses for small searches, unless a quarter of its time limit is less."""
+SECONDS_AFTER_STOP = 0.5
+"""The most time for small searches after Ctrl-C, or after a time limit that left no moment for them."""
+HOPELESS_FACTOR = 3
+"""After a limit on states or memory, a bound is skipped if it should need this many times the states that fitted."""
+AUTO_MEMORY_SHARE = 0.75
+"""The share of the free memory that `--sends auto` may use without --memory-limit."""
+LIMIT_STOPS = (StopReason.TIME_LIMIT, StopReason.STATE_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT)
+
+
+def check_with_smaller_bounds(
+    check: Callable[[OnProgress], Outcome], series: SearchSeries[Outcome], on_progress: OnProgress = None
+) -> Outcome:
+    """Run `check`. If a limit or Ctrl-C leaves it incomplete, add what the `series` of its problem has found."""
+    schedule = _Schedule(series, on_progress)
+    outcome = check(schedule)
+    result = outcome.result
+    if result.verdict != "incomplete" or result.stop_reason not in LIMIT_STOPS:
+        return outcome
+    schedule.finish(cast(Stopped, result.stopped))
+    result = replace(result, completed=_find_completed(series))
+    if series.failed_sends is not None:
+        note = f"the check with --sends {series.failed_sends} ends in an error; run it to see which"
+        result = replace(result, notes=(*result.notes, note))
+    violated = [small for small in series.searches if small.result.verdict == "violated"]
+    if not violated:
+        return _with_result(outcome, result)
+    small = max(violated, key=lambda small: sum(p.verdict == "violated" for p in small.result.properties))
+    found = {p.name: p for p in small.result.properties if p.verdict == "violated"}
+    properties = tuple(replace(found[p.name], counts=p.counts) if p.name in found else p for p in result.properties)
+    note = f"the violation was found by a search with {_describe_sends(small.result)}"
+    result = replace(result, properties=properties, shortest=False, notes=(*result.notes, note))
+    return _with_result(small.outcome, result)
+
+
+class _Schedule:
+    """A progress callback that pauses a long check for small searches, so that they are done when it is stopped.
+
+    They get `TIME_SHARE` of the time that the check should need. If it should not finish within its time limit, they
+    get up to half of that limit.
+    """
+
+    def __init__(self, series: SearchSeries[Any], on_progress: OnProgress) -> None:
+        self._series = series
+        self._on_progress = on_progress
+        self._time_limit = series.limits.seconds or inf
+        self._started = search_time()
+        self._next_pause = min(FIRST_PAUSE, self._time_limit / 4)
+        self._progress = Progress(0, 0, 0, 0, 0.0, 0)
+        self._own_seconds = 0.0
+
+    def __call__(self, progress: Progress) -> None:
+        if self._on_progress is not None:
+            self._on_progress(progress)
+        series, elapsed = self._series, self._elapsed()
+        if series.running_sends or (self._progress.engine and not progress.engine):  # a trial, or a follow-up search
+            return
+        self._progress, self._own_seconds = progress, elapsed - series.extension_seconds
+        if elapsed < self._next_pause:
+            return
+        left = self._time_limit - elapsed
+        seconds = self._own_seconds if left == inf else min(left, self._time_limit / 2 - series.extension_seconds)
+        with use_workers(1):  # the workers belong to the paused search
+            series.extend(seconds, progress.engine, self._is_worth_a_pause, self._on_progress)
+        elapsed = self._elapsed()
+        self._next_pause = min(elapsed * REPEAT_FACTOR, (elapsed + self._time_limit) / 2)
+
+    def finish(self, stopped: Stopped) -> None:
+        """Run the small searches for which there is room after the check has stopped."""
+        series = self._series
+        if stopped.is_aborted:  # a call hangs, or the user has pressed Ctrl-C twice
+            return
+        if stopped.reason is StopReason.INTERRUPT:
+            seconds, engine, is_worth = SECONDS_AFTER_STOP, self._progress.engine, self._fits_in_time
+        elif stopped.reason is StopReason.TIME_LIMIT:
+            seconds = 0 if series.list_finished() else min(SECONDS_AFTER_STOP, self._time_limit / 10)
+            engine, is_worth = self._progress.engine, self._fits_in_time
+        else:
+            seconds, engine, is_worth = self._time_limit - self._elapsed(), "", self._fits_in_memory
+        if stopped.reason is StopReason.MEMORY:
+            gc.collect()
+            release_memory()
+        with suppress(Aborted), LimitMonitor(Limits(seconds=None if seconds == inf else seconds), None):
+            series.extend(seconds, engine, is_worth, self._on_progress)
+
+    def _elapsed(self) -> float:
+        return search_time() - self._started
+
+    def _predict_growth(self, sends: int, count: Callable[[Progress], int]) -> float:
+        """Return the `count` of the search with `sends` sends, as a multiple of that of the check so far."""
+        engine = self._progress.engine
+        finished = self._series.list_finished(engine) or self._series.list_finished()
+        counts = [count(small.peaks.get(engine) or small.peaks[small.result.engine]) for small in finished]
+        return extrapolate_count(counts[:sends], sends) / max(1, count(self._progress))
+
+    def _predict_seconds(self, sends: int) -> float:
+        return self._own_seconds * self._predict_growth(sends, lambda counts: counts.states + counts.transitions)
+
+    def _fits_in_time(self, sends: int, seconds: float) -> bool:
+        return sends <= 2 or self._predict_seconds(sends) <= seconds  # one search predicts too little
+
+    def _fits_in_memory(self, sends: int, seconds: float) -> bool:
+        return sends <= 2 or self._predict_growth(sends, lambda counts: counts.states) <= HOPELESS_FACTOR
+
+    def _is_worth_a_pause(self, sends: int, seconds: float) -> bool:
+        if sends <= 2:
+            return True
+        needed, total = self._predict_seconds(sends), self._predict_seconds(self._series.max_sends)
+        return needed <= seconds and (needed <= TIME_SHARE * total or total > self._time_limit)
+
+
+def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress = None) -> Outcome:
+    """Check 1, 2, ... sends until a violation or a limit, and return the outcome for the last finished bound.
+
+    After Ctrl-C, or if no bound was finished, it is the incomplete outcome of the bound that was being searched. Raises
+    the errors of a check.
+    """
+    limits = series.limits
+    if (limits.states, limits.seconds, limits.memory_bytes) == (None, None, None):
+        limits = replace(limits, seconds=AUTO_SECONDS)
+    memory = limits.memory_bytes or current_memory() + int(AUTO_MEMORY_SHARE * free_memory())
+    nested = replace(limits, seconds=None, memory_bytes=memory, is_nested=True)
+    last: SmallSearch[Outcome] | None = None
+    reason = "no larger bound is possible"
+    with LimitMonitor(limits, None) as watch:
+        try:
+            for sends in range(1, series.max_sends + 1):
+                small = series.search(sends, series.engine, nested, on_progress)
+                result, sending = small.result, small.result.sending
+                if result.verdict == "violated":
+                    return _with_result(small.outcome, replace(result, auto_stopped="a violation was found"))
+                if not small.is_finished and (last is None or is_interrupt(result.stopped)):
+                    result = replace(result, completed=_find_completed(series), auto_stopped=result.stopped)
+                    return _with_result(small.outcome, result)
+                if not small.is_finished:
+                    reason = f"{result.stopped or 'the search was left open'} with {_describe_sends(result)}"
+                    break
+                last = small
+                if sending is not None and sending.reached is not None and sending.reached < sends:
+                    reason = "a larger bound has no further runs"
+                    break
+                gc.collect()
+        except (Aborted, ConfigurationError, UsageError) as error:
+            if last is None or is_interrupt(watch.reason):
+                raise
+            reason = f"{watch.reason or error} with {_describe_sends(last.result, more=1)}"
+        watch.finished = True
+    assert last is not None
+    result = replace(downgrade_single_send(last.result), auto_stopped=reason)
+    if result.verdict == "incomplete":
+        holding = (small.result for small in reversed(series.list_finished()[1:]) if small.result.verdict == "holds")
+        result = replace(result, completed=next(holding, None))
+    return _with_result(last.outcome, result)
+
+
+def show_progress(series: SearchSeries[Any], line: ProgressLine | None) -> OnProgress:
+    """Return a callback that shows progress on `line`, and names the bound while a small search runs."""
+    if line is None:
+        return None
+
+    def show(progress: Progress) -> None:
+        bound = f"--sends {series.running_sends}: " if series.running_sends else ""
+        line.update(bound + format_progress(progress))
+
+    return show
+
+
+def _find_completed(series: SearchSeries[Any]) -> Result | None:
+    """Return the result for the largest finished bound; of several, the one that leaves the least open."""
+
+    def rank(result: Result) -> tuple[int, int]:
+        return result.bounds.sends, sum(p.verdict != "incomplete" for p in result.properties)
+
+    best = max((small.result for small in series.searches if small.is_finished), key=rank, default=None)
+    return best and downgrade_single_send(best)
+
+
+def _describe_sends(result: Result, more: int = 0) -> str:
+    return counted(result.bounds.sends + more, "operation" if result.engine == "replicas" else "send")
+
+
+def _with_result(outcome: Outcome, result: Result) -> Outcome:
+    return cast(Outcome, replace(cast(Any, outcome), result=result))

@@ -1,0 +1,147 @@
+"""The series of small searches: one problem checked with 1, 2, ... sends, each search run once and kept.
+
+The choice of an engine, the estimate, the largest completed bound and `--sends auto` all read this series.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from math import inf
+from typing import Generic, Protocol, TypeVar
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
+from precede.checker.core.result import Result
+from precede.checker.support.clock import search_time
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.progress import Progress
+from precede.checker.support.stop_reason import StopReason
+
+OnProgress = Callable[[Progress], None] | None
+UNREPEATABLE_STOPS = (StopReason.TIME_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT)
+"""After these, the same search may get further another time."""
+RETRY_FACTOR = 2
+"""A search that ran out of time is started again only with this many times the time."""
+
+
+class HasResult(Protocol):
+    """The outcome of a check of a model or of replicas: a dataclass with the field `result`."""
+
+    @property
+    def result(self) -> Result:
+        """The verdicts and counts."""
+
+
+Outcome = TypeVar("Outcome", bound=HasResult)
+
+
+@dataclass(frozen=True)
+class SmallSearch(Generic[Outcome]):
+    """One search of the series. `engine` and `max_states` are what was asked for.
+
+    `peaks` has the final counts of each engine that took part, by `Progress.engine`.
+    """
+
+    sends: int
+    engine: str
+    max_states: int | None
+    outcome: Outcome
+    peaks: dict[str, Progress]
+
+    @property
+    def result(self) -> Result:
+        """The verdicts and counts."""
+        return self.outcome.result
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether every run within its bound was covered."""
+        result = self.result
+        return result.complete or (result.exhaustive and result.stop_reason in (None, StopReason.OTHER))
+
+
+class SearchSeries(Generic[Outcome]):
+    """The small searches of a problem with these `bounds` and `limits`, for which the user has chosen `engine`.
+
+    `run` checks the problem with other sends, another engine and other limits.
+    """
+
+    def __init__(
+        self, run: Callable[[int, str, Limits, OnProgress], Outcome], bounds: Bounds, limits: Limits, engine: str
+    ) -> None:
+        self.max_sends = min(bounds.sends, bounds.processes * bounds.per_process)
+        """The most sends of a run of the problem itself."""
+        self.limits = limits
+        self.engine = engine
+        self.searches: list[SmallSearch[Outcome]] = []
+        self.failed_sends: int | None = None
+        """The bound at which `extend` has met an error of the model, the program or a property."""
+        self.extension_seconds = 0.0
+        """The time spent in `extend`."""
+        self.running_sends = 0
+        """The bound of the small search that is running; 0 if there is none."""
+        self._run = run
+        self._retry_seconds: dict[tuple[int, str], float] = {}
+
+    def search(self, sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> SmallSearch[Outcome]:
+        """Return the search with `sends` sends by `engine`, and run it unless it is known. Raises a PrecedeError."""
+        for known in self.searches:
+            is_same = (known.engine, known.max_states) == (engine, limits.states)
+            is_final = is_same and known.result.stop_reason not in UNREPEATABLE_STOPS
+            if known.sends == sends and (is_final or (known.is_finished and known.result.engine == engine)):
+                return known
+        peaks: dict[str, Progress] = {}
+
+        def record(progress: Progress) -> None:
+            if self.running_sends == sends and progress.transitions >= peaks.get(progress.engine, progress).transitions:
+                peaks[progress.engine] = progress
+            if on_progress is not None:
+                on_progress(progress)
+
+        outer_sends, self.running_sends = self.running_sends, sends
+        try:
+            outcome = self._run(sends, engine, limits, record)
+        finally:
+            self.running_sends = outer_sends
+        unnamed = peaks.pop("", Progress(0, 0, 0, 0, 0.0, 0))  # under a limit on states, progress names no engine
+        peaks.setdefault(outcome.result.engine, unnamed)
+        self.searches.append(SmallSearch(sends, engine, limits.states, outcome, peaks))
+        return self.searches[-1]
+
+    def list_finished(self, engine: str = "") -> list[SmallSearch[Outcome]]:
+        """Return the finished searches with 1, 2, ... sends in which `engine`, or any engine, took part."""
+        found = {s.sends: s for s in self.searches if s.is_finished and (not engine or engine in s.peaks)}
+        return [found[sends] for sends in range(1, min(set(range(1, len(found) + 2)) - found.keys()))]
+
+    def extend(
+        self, seconds: float, engine: str, is_worth: Callable[[int, float], bool], on_progress: OnProgress = None
+    ) -> None:
+        """Add to `list_finished(engine)` for at most `seconds`, while `is_worth(sends, seconds left)` is true.
+
+        Call it inside a `LimitMonitor`, which handles the signals.
+        """
+        started = search_time()
+        try:
+            while (sends := len(self.list_finished(engine)) + 1) < self.max_sends:
+                option, left = self._select_engine(sends, engine), started + seconds - search_time()
+                if left <= self._retry_seconds.get((sends, option), 0) or not is_worth(sends, left):
+                    break
+                self._retry_seconds[sends, option] = inf
+                limits = replace(self.limits, seconds=None if left == inf else left, spent=0.0, is_nested=True)
+                try:
+                    small = self.search(sends, option, limits, on_progress)
+                except PrecedeError:
+                    if option != "histories":  # which may try calls that no run makes
+                        self.failed_sends = sends
+                    break
+                if small.result.stop_reason in UNREPEATABLE_STOPS:
+                    self._retry_seconds[sends, option] = RETRY_FACTOR * left
+        finally:
+            self.extension_seconds += search_time() - started
+
+    def _select_engine(self, sends: int, wanted: str) -> str:
+        """Return the value of --engine that makes the engine `wanted` search this bound."""
+        has_other = any(small.sends == sends and small.is_finished for small in self.searches)
+        is_forced = wanted == "histories" or (wanted == "states" and has_other)
+        return wanted if self.engine == "auto" and is_forced else self.engine
