@@ -161,7 +161,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
                     result = replace(result, completed=_find_completed(series), auto_stopped=result.stopped)
                     return _with_result(small.outcome, result)
                 if not small.is_finished:
-                    reason = f"{result.stopped or 'the search was left open'} with {_describe_sends(result)}"
+                    reason = f"with {_describe_sends(result)}, {result.stopped or 'the search was left open'}"
                     break
                 last = small
                 if sending is not None and sending.reached is not None and sending.reached < sends:
@@ -171,7 +171,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
         except (Aborted, ConfigurationError, UsageError) as error:
             if last is None or is_interrupt(watch.reason):
                 raise
-            reason = f"{watch.reason or error} with {_describe_sends(last.result, more=1)}"
+            reason = f"with {_describe_sends(last.result, more=1)}, {watch.reason or error}"
         watch.finished = True
     assert last is not None
     result = replace(downgrade_single_send(last.result), auto_stopped=reason)
