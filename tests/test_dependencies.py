@@ -29,12 +29,8 @@ COMMANDS = {
 """Commands with their exit codes."""
 
 COMPILE = """
-import numpy
-from precede.checker.support.native.kernels import flat, kernel, prefetch
-def last(values):
-    prefetch(values, 0)
-    return flat(values)[-1]
-print(kernel(last)(numpy.arange(6).reshape(2, 3)))
+from precede.checker.simulation.random_streams import inverse_cdf, UNIFORM
+print(inverse_cdf(0.5, UNIFORM, 5.0))
 """
 """Uses the compiler, which the packaged kernels do not need."""
 
@@ -47,7 +43,7 @@ for file in sorted(Path(checker.__file__).parent.rglob(prebuilt.KERNELS_FILE)):
         if found := parallel_compiler._resolve_kernel(listed.kernel, listed.argument_types):
             print(source_digest.build_symbol_name(found[0], runtime.marshal_arguments(found[1])[0]))
 """
-"""A program that prints the symbol name of each packaged kernel (a precompiled Numba function). The names contain a
+"""A program that prints the symbol name of each packaged kernel (a precompiled function). The names contain a
 digest of the source, and must be the same in every environment."""
 
 
@@ -74,7 +70,7 @@ def install_and_use(folder, pins=()):
     python = folder / "environment/bin/python"
     output(python, "-m", "pip", "install", "--no-compile", "./source", *pins, cwd=folder)
     print(output(python, "--version", cwd=folder), output(python, "-m", "pip", "freeze", cwd=folder))
-    assert output(python, "-c", COMPILE, cwd=folder) == "5\n"
+    assert output(python, "-c", COMPILE, cwd=folder) == "5.0\n"
     assert output(python, "-c", DIGESTS, cwd=folder) == digests != ""
     (folder / "log").write_text("".join(format_sample_log()))
     for command, code in COMMANDS.items():

@@ -86,7 +86,7 @@ def test_the_checker_reaches_the_proofs_in_few_places():
 
 
 LOADER = {name for name in MODULES if name.startswith(f"{CHECKER}support.native.")}
-"""The modules of the native loader, which compiles and loads kernels (functions compiled by Numba)."""
+"""The modules of the native loader, which compiles and loads kernels (compiled functions)."""
 
 
 def test_only_the_kernel_builder_goes_past_the_interface_of_the_native_loader():

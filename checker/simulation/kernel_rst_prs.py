@@ -121,11 +121,11 @@ def prs_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None
     for x in range(len(CB)):
         CBM[x] = CB[x]
         pairs += np.int32(CB[x] > 0)
-    copies = range(schedule.first[m], schedule.first[m + 1])
+    first, end = schedule.first[m], schedule.first[m + 1]
     if a.form[LESS]:
-        for c in copies:
+        for c in range(first, end):
             pairs -= count_pairs(a.CB[i, schedule.dest[c]])
-    for c in copies:
+    for c in range(first, end):
         d = schedule.dest[c]
         own = count_pairs(a.CB[i, d]) if a.form[LESS] else np.int32(0)
         out.units[c] = pairs + own

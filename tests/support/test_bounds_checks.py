@@ -1,6 +1,6 @@
-"""Tests that no kernel (a function compiled by Numba) indexes an array out of range.
+"""Tests that no kernel (a compiled function) indexes an array out of range, and that Numba agrees with our compiler.
 
-With PRECEDE_BOUNDS_CHECKS=1, kernels are compiled with bounds checks instead of being loaded as prebuilt native code.
+With PRECEDE_BOUNDS_CHECKS=1, Numba compiles the kernels with bounds checks, and no prebuilt code is loaded.
 Every command must give the same result both ways.
 """
 

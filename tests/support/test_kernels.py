@@ -1,4 +1,4 @@
-"""Tests of kernels, the functions that Numba compiles to native code: argument types, results, and the disk cache."""
+"""Tests of kernels, the functions that are compiled to native code: argument types, results, and the disk cache."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.native import kernels, runtime
 from precede.checker.support.native.kernels import flat, prefetch
 
@@ -132,11 +131,11 @@ def test_unsupported_arguments_results_and_functions_are_refused(folder: Path) -
 
     with pytest.raises(TypeError, match="contiguous"):
         kernels.kernel(first)(np.zeros((4, 2))[:, 0])
-    with pytest.raises(TypeError, match="numbers and truth values, not"):
+    with pytest.raises(TypeError, match="do not support the constant 'text'"):
         kernels.kernel(text)(np.zeros(4))
-    with pytest.raises(TypeError, match="is no kernel: it needs numba_gamma"):
+    with pytest.raises(TypeError, match="do not support a call of <built-in function gamma>"):
         kernels.kernel(gamma)(np.array([1]))
-    with pytest.raises(RuntimeError, match="status"):
+    with pytest.raises(TypeError, match=r"checked, line \d+: kernels do not support the statement Raise"):
         kernels.kernel(checked)(np.array([-1]))
 
 
@@ -167,10 +166,13 @@ def tenfold(bundle):
 
 
 def test_dispatch_selects_a_kernel_by_the_class_of_the_first_argument(folder: Path) -> None:
-    size.functions = {
-        Inner: kernels.kernel(lambda bundle, factor: len(bundle.rows) * factor),
-        Outer: kernels.kernel(lambda bundle, factor: len(bundle.flags) * factor),
-    }
+    def rows(bundle, factor):
+        return len(bundle.rows) * factor
+
+    def flags(bundle, factor):
+        return len(bundle.flags) * factor
+
+    size.functions = {Inner: kernels.kernel(rows), Outer: kernels.kernel(flags)}
     outer = arguments()[0]
     done = kernels.kernel(tenfold)
     assert (done(outer), done(outer.inner)) == (20, 30)
@@ -185,12 +187,6 @@ def test_each_dtype_gets_its_own_native_code(folder: Path) -> None:
     assert done(np.array([1, -2], np.int8)) == -2
     assert done(np.array([1, 2**63 + 1], np.uint64)) == 2**63 + 1
     assert done(np.array([True, False])) is False
-
-
-def test_a_disabled_jit_is_reported(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("numba.core.config.DISABLE_JIT", 1)
-    with pytest.raises(EnvironmentProblem, match="NUMBA_DISABLE_JIT switches the compiler off"):
-        kernels.kernel(total)(*arguments())
 
 
 def test_with_bounds_checks_an_index_out_of_range_raises(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:

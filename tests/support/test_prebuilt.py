@@ -1,6 +1,6 @@
 """Tests of the prebuilt native kernels in the package: they match the sources, and a first check compiles nothing.
 
-A kernel is a function compiled by Numba. Its symbol name contains a digest of its source and of everything that it
+A kernel is a compiled function. Its symbol name contains a digest of its source and of everything that it
 uses, so a stale kernel has a different name.
 """
 
@@ -12,6 +12,7 @@ import os
 import pkgutil
 import re
 import runpy
+import shutil
 import subprocess
 import sys
 from importlib import import_module
@@ -21,8 +22,9 @@ from typing import Any
 import pytest
 
 from precede import checker
-from precede.checker.cli.build_kernels.__main__ import STALE_MESSAGE
-from precede.checker.support.native import compiler, prebuilt, runtime, source_digest
+from precede.checker.cli.build_kernels.__main__ import STALE_MESSAGE, collect_used_kernels, is_current, main
+from precede.checker.simulation.random_streams import hash_triple
+from precede.checker.support.native import compiler, ir_builder, prebuilt, runtime, source_digest, translator
 from precede.checker.support.native import kernels as compiled
 from precede.checker.support.native.parallel_compiler import build_example_arguments
 
@@ -66,7 +68,8 @@ CHECK = """
 import sys
 import precede.checker.cli as cli
 cli.run(["check", "ks", "--sends", "2", *sys.argv[1:]])
-print(*(name for name in ("numba", "scipy") if name in sys.modules), "loaded")
+slow = "numba", "scipy", "precede.checker.support.native.compiler"
+print(*(name for name in slow if name in sys.modules), "loaded")
 """
 
 
@@ -143,13 +146,16 @@ def test_docstrings_and_comments_do_not_change_a_digest(tmp_path: Path) -> None:
     assert documented != digest_of(DOCUMENTED.replace("* 2", "* 3"), tmp_path)
 
 
-def test_only_the_code_of_the_compiler_is_in_a_digest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    source, original = Path(compiler.__file__).read_text(), source_digest._compiler_source()
+@pytest.mark.parametrize("module", [compiler, translator, ir_builder])
+def test_only_the_code_of_the_compiler_is_in_a_digest(module: Any, tmp_path: Path, monkeypatch: Any) -> None:
+    file, original = Path(module.__file__), source_digest._compiler_source()
+    shutil.copytree(file.parent, tmp_path, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
     monkeypatch.setattr(source_digest, "__file__", str(tmp_path / "source_digest.py"))
+    source = file.read_text()
     reworded = re.sub(r'\n( *)"""(?=\w)', r'\n\1# New.\n\1"""New. ', source)
-    for text, is_equal in ((reworded, True), (source.replace('"internal"', '"private"'), False)):
+    for text, is_equal in ((reworded, True), (source.replace("FLOAT", "INT"), False)):
         assert text != source
-        (tmp_path / Path(compiler.__file__).name).write_text(text)
+        (tmp_path / file.name).write_text(text)
         assert (source_digest._compiler_source.__wrapped__() == original) == is_equal
 
 
@@ -167,6 +173,37 @@ def test_only_the_code_of_the_compiler_is_in_a_digest(tmp_path: Path, monkeypatc
 )
 def test_strings_that_are_code_stay_in_a_digest(source: str) -> None:
     assert "a" in "".join(source_digest.strip_documentation(tuple(source.split("\n"))))
+
+
+def test_a_kernel_that_was_loaded_but_never_run_is_not_shipped(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hash_triple, "entries", {})
+    collect_used_kernels(0)
+    hash_triple.prepare((1, 2, 3))
+    assert collect_used_kernels(0) == {}
+    hash_triple(1, 2, 3)
+    assert [(each.kernel, each.workloads) for _, each in collect_used_kernels(2).values()] == [(hash_triple.name, 4)]
+
+
+def test_the_check_refuses_any_code_but_that_which_ran(tmp_path: Path) -> None:
+    first, second, *_ = prebuilt.read_prebuilt(FILES[0].parent).values()
+    altered = first._replace(compiled=first.compiled._replace(code=second.compiled.code))
+
+    def accepts(name: str, shipped: list[prebuilt.PrebuiltKernel], file: str = "other.txt") -> bool:
+        folder = tmp_path / name
+        folder.mkdir()
+        prebuilt.write_prebuilt(folder, shipped)
+        (folder / file).touch()
+        return is_current(folder, {folder: {first.compiled.name: first}})
+
+    assert accepts("same", [first])
+    assert not accepts("unused", [first, second])
+    assert not accepts("altered", [altered])
+    assert not accepts("foreign", [first], "arm64-darwin.kernels")
+
+
+def test_kernels_are_built_only_where_they_run(monkeypatch: pytest.MonkeyPatch, capsys: Any) -> None:
+    monkeypatch.setattr("precede.checker.cli.build_kernels.__main__.is_supported_platform", lambda: False)
+    assert main([]) == 2 and "x86-64 Linux" in capsys.readouterr().err
 
 
 def test_damaged_prebuilt_kernels_are_ignored(tmp_path: Path) -> None:

@@ -1,1 +1,1 @@
-"""Build the precompiled Numba kernels that ship with the package: `python -m precede.checker.cli.build_kernels`."""
+"""Build the precompiled kernels that ship with the package: `python -m precede.checker.cli.build_kernels`."""

@@ -1,7 +1,8 @@
 """`python -m precede.checker.cli.build_kernels` recompiles the packaged kernels whose sources have changed.
 
 It runs the sample jobs of `workloads` with the target settings of `prebuilt.GENERIC_CPU`, and writes the kernels that
-they use beside their sources. `--check` writes nothing, and exits with 1 if a kernel is out of date.
+they ran beside their sources. `--check` writes nothing, and exits with 1 unless the package holds exactly the code that
+the jobs ran. So no machine code is shipped that was never run, and none for another platform.
 """
 
 from __future__ import annotations
@@ -11,11 +12,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-from precede.checker.support.native.parallel_compiler import compile_ahead
 from precede.checker.support.native.prebuilt import (
     GENERIC_CPU,
     KERNELS_FILE,
     PrebuiltKernel,
+    is_supported_platform,
     read_prebuilt,
     serialize_types,
     write_prebuilt,
@@ -24,48 +25,62 @@ from precede.checker.support.native.runtime import Kernel
 from .workloads import run_workloads
 
 ROOT = Path(__file__).parents[2]
+SETTINGS = GENERIC_CPU | {"PRECEDE_NO_PREBUILT": "0", "PRECEDE_BOUNDS_CHECKS": "0"}
 STALE_MESSAGE = "the packaged kernels are out of date; rebuild them: python -m precede.checker.cli.build_kernels"
 
 
 def collect_used_kernels(workload: int) -> dict[str, tuple[Path, PrebuiltKernel]]:
-    """Return the package's kernels that this process has used so far, by name, each with its source folder."""
+    """Return the package's kernels that have run since the last call, by name, each with its source folder."""
     found = {}
     modules = [module for name, module in sorted(sys.modules.items()) if name.startswith("precede.checker.")]
     for kernel in {value for module in modules for value in vars(module).values() if isinstance(value, Kernel)}:
         folder = Path(kernel.function.__code__.co_filename).parent
         for signature, entry in kernel.entries.items():
-            found[entry.compiled.name] = folder, PrebuiltKernel(entry.compiled, serialize_types(signature), workload)
+            if entry.was_run:
+                listed = PrebuiltKernel(entry.compiled, serialize_types(signature), 1 << workload)
+                found[entry.compiled.name], entry.was_run = (folder, listed), False
     return found
 
 
 def collect_needed_kernels() -> dict[Path, dict[str, PrebuiltKernel]]:
-    """Run the build workloads, compiling any outdated kernel, and return the kernels used, by folder and name."""
-    found: dict[str, tuple[Path, PrebuiltKernel]] = {}
-
-    def record_new_kernels(workload: int) -> None:
-        for name, kernel in collect_used_kernels(workload).items():
-            found.setdefault(name, kernel)
-
-    run_workloads(record_new_kernels)
+    """Run the build workloads, compiling any outdated kernel, and return the kernels that ran, by folder and name."""
     folders: dict[Path, dict[str, PrebuiltKernel]] = {file.parent: {} for file in ROOT.rglob(KERNELS_FILE)}
-    for name, (folder, kernel) in found.items():
-        folders.setdefault(folder, {})[name] = kernel
+
+    def record_kernels(workload: int) -> None:
+        for name, (folder, kernel) in collect_used_kernels(workload).items():
+            known = folders.setdefault(folder, {}).get(name, kernel)
+            folders[folder][name] = kernel._replace(workloads=kernel.workloads | known.workloads)
+
+    run_workloads(record_kernels)
     return folders
 
 
+def is_current(root: Path, needed: dict[Path, dict[str, PrebuiltKernel]]) -> bool:
+    """Return whether the kernels files below `root` hold the code of the needed kernels, and no other code."""
+    if set(root.rglob("*.kernels")) != {folder / KERNELS_FILE for folder in needed}:
+        return False
+    return all(
+        set(read_prebuilt(folder)) == set(kernels)
+        and (folder / KERNELS_FILE).read_bytes().partition(b"\n")[2]
+        == b"".join(kernels[name].compiled.code for name in sorted(kernels))
+        for folder, kernels in needed.items()
+    )
+
+
 def main(arguments: list[str]) -> int:
-    """Build or check the kernels. Restart in a subprocess first, unless the `GENERIC_CPU` variables are already set."""
-    if os.environ | GENERIC_CPU != dict(os.environ):
-        command = [sys.executable, "-m", "precede.checker.cli.build_kernels", *arguments]
-        return subprocess.call(command, env=os.environ | GENERIC_CPU)
+    """Build or check the kernels. Restart in a subprocess first, unless the environment already has the `SETTINGS`."""
     if arguments not in ([], ["--check"]):
         print("usage: python -m precede.checker.cli.build_kernels [--check]", file=sys.stderr)
         return 2
-    if not arguments:
-        compile_ahead([each for file in ROOT.rglob(KERNELS_FILE) for each in read_prebuilt(file.parent).values()])
+    if not is_supported_platform():
+        print("the packaged kernels are for x86-64 Linux, and only there can they be run and built", file=sys.stderr)
+        return 2
+    if os.environ | SETTINGS != dict(os.environ):
+        command = [sys.executable, "-m", "precede.checker.cli.build_kernels", *arguments]
+        return subprocess.call(command, env=os.environ | SETTINGS)
     folders = collect_needed_kernels()
     if arguments:
-        stale = any(set(read_prebuilt(folder)) != set(kernels) for folder, kernels in folders.items())
+        stale = not is_current(ROOT, folders)
         print(STALE_MESSAGE if stale else "the kernels of the package are current")
         return int(stale)
     for folder, kernels in sorted(folders.items()):

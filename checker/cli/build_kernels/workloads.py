@@ -1,4 +1,4 @@
-"""Build workloads: small sample jobs that together call every Numba kernel, so that the builder can precompile them."""
+"""Build workloads: small sample jobs that together call every kernel, so that the builder can precompile them."""
 
 from __future__ import annotations
 

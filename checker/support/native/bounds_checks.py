@@ -1,7 +1,7 @@
 """Runs kernels (Python functions compiled to native code) through `numba.njit` with bounds checks.
 
-`PRECEDE_BOUNDS_CHECKS=1` selects this mode. It uses only the public API of Numba and neither `compiler` nor stored
-native code, so it also cross-checks them. Every process compiles its kernels anew; `NUMBA_OPT=0` makes that faster.
+`PRECEDE_BOUNDS_CHECKS=1` selects this mode. It uses neither `compiler` nor stored native code, so it also cross-checks
+them. Every process compiles its kernels anew; `NUMBA_OPT=0` makes that faster.
 """
 
 from __future__ import annotations

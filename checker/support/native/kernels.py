@@ -1,9 +1,9 @@
 """The `@kernel` and `@inlined` decorators, and the on-disk cache of the native code that they produce.
 
-A *kernel* is a Python function that runs as native code. Importing Numba takes longer than a small check, so the
-package ships the code of all kernels (`prebuilt`). On another platform, or after a change of the sources
-(`source_digest`), `compiler` compiles a kernel once for each combination of argument types. Later runs load the cached
-file without Numba (`runtime`). Each compiler version and processor has its own cache folder.
+A *kernel* is a Python function that runs as native code. The package ships the code of all kernels (`prebuilt`). On
+another platform, or after a change of the sources (`source_digest`), `compiler` compiles a kernel at its first call,
+once for each combination of argument types. Later runs load the cached file (`runtime`). Each version of LLVM and each
+processor has its own cache folder.
 """
 
 from __future__ import annotations
@@ -13,15 +13,13 @@ import os
 import shutil
 from collections.abc import Callable
 from contextlib import suppress
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 import llvmlite
-import numpy as np
 
 from ..clock import pause_time_limit
-from ..hooks import notify
+from ..hooks import notice_handlers, notify
 from ..portable import user_cache
 from .prebuilt import is_supported_platform, read_prebuilt
 from .runtime import (
@@ -44,7 +42,10 @@ __all__ = ["KernelDispatch", "compilation_notes", "flat", "inlined", "kernel", "
 BOUNDS_CHECKS = os.environ.get("PRECEDE_BOUNDS_CHECKS", "") not in ("", "0")
 """Whether kernels bypass the loader and run through `numba.njit` with bounds checks (`bounds_checks`)."""
 
-MIN_FREE_BYTES = 16 << 20
+NO_PREBUILT = os.environ.get("PRECEDE_NO_PREBUILT", "") not in ("", "0")
+"""Whether to ignore the package's kernels, as on a platform for which there are none."""
+
+MIN_FREE_BYTES = 4 << 20
 """Free bytes required in a new cache folder; all kernels together need less."""
 
 SUFFIX = ".kernel"
@@ -52,7 +53,7 @@ SUFFIX = ".kernel"
 MAX_OLD_CACHES = 4
 """How many other cache folders may remain beside the current one."""
 
-COMPILING_MESSAGE = "precede: compiling {} kernels for this computer, once: this takes about {} s"
+COMPILING_MESSAGE = "compiling kernels for this computer: this takes a few seconds, and happens once for each kernel"
 
 NOT_CACHED_NOTE = (
     "compiled kernels are not kept, so every run compiles them anew: no cache folder can be written "
@@ -62,14 +63,7 @@ NOT_CACHED_NOTE = (
 
 def _platform_digest() -> str:
     """Return a digest that identifies the compiler and the processor."""
-    versions = f"{llvmlite.__version__} {np.__version__} {_numba_install_time()} {describe_target()}"
-    return hashlib.sha256(versions.encode()).hexdigest()[:16]
-
-
-def _numba_install_time() -> int:
-    """Return when Numba was installed. This stands in for its version, which would need an import."""
-    found = find_spec("numba")
-    return os.stat(found.origin).st_mtime_ns if found is not None and found.origin else 0
+    return hashlib.sha256(f"{llvmlite.__version__} {describe_target()}".encode()).hexdigest()[:16]
 
 
 def _is_writable(folder: Path) -> bool:
@@ -90,7 +84,7 @@ def _is_writable(folder: Path) -> bool:
 def _find_cache_folder() -> Path | None:
     """Return the first writable cache folder (NUMBA_CACHE_DIR, beside the sources, user's cache), or None."""
     own = os.environ.get("NUMBA_CACHE_DIR")
-    places = [Path(own)] if own else [Path(__file__).parent / "__pycache__", user_cache()]
+    places = [Path(own).absolute()] if own else [Path(__file__).parent / "__pycache__", user_cache()]
     return next(filter(_is_writable, (place / f"kernels-{_platform_digest()}" for place in places if place)), None)
 
 
@@ -122,12 +116,12 @@ def list_cached_kernels() -> frozenset[str]:
 
 def kernel(function: Callable[..., Any]) -> Kernel:
     """Decorate `function` to run as native code, without the interpreter lock. It must not allocate or return arrays,
-    nor raise; it returns integers and Booleans, or nothing."""
+    nor raise; it returns numbers, or nothing. `translator` says which part of Python it may use."""
     return _wrap(function, inline=False)
 
 
 def inlined(function: Callable[..., Any]) -> Kernel:
-    """Like `kernel`, but inline the function into its callers; a call would pass every array of every table."""
+    """Like `kernel`, but inline the function into its callers, however large it is."""
     return _wrap(function, inline=True)
 
 
@@ -142,7 +136,7 @@ def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:
 def find_native_code(kernel: Kernel, name: str) -> CompiledKernel | None:
     """Return a kernel's native code from the package or the cache folder; None if there is none."""
     folder = Path(kernel.function.__code__.co_filename).parent
-    if is_supported_platform() and (found := read_prebuilt(folder).get(name)):
+    if not NO_PREBUILT and is_supported_platform() and (found := read_prebuilt(folder).get(name)):
         return found.compiled
     return load_kernel(CACHE / f"{name}{SUFFIX}") if CACHE is not None else None
 
@@ -152,29 +146,30 @@ def _load_or_compile(kernel: Kernel, arguments: tuple[Any, ...], argument_types:
     name = build_symbol_name(kernel, argument_types)
     code = find_native_code(kernel, name)
     if code is None:
+        if not _compiled_here:
+            _announce_compilation()
+        _compiled_here.append(name)
         with pause_time_limit("the compilation of a kernel"):
             if CACHE is not None:
-                _compile_related(kernel)
+                from .parallel_compiler import compile_ahead
+
+                compile_ahead(kernel, argument_types, CACHE, find_native_code, _compile_and_cache)
             code = find_native_code(kernel, name) or _compile_and_cache(kernel, arguments, name)
-        _compiled_here.append(name)
     return LoadedKernel(code)
 
 
+def _announce_compilation() -> None:
+    """Tell the user why this run is slower: on the command line, or else through `logging`."""
+    import logging
+
+    show = notify if notice_handlers else logging.getLogger("precede").warning
+    show(f"precede: {COMPILING_MESSAGE if CACHE is not None else NOT_CACHED_NOTE}")
+
+
 def _compile_and_cache(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledKernel:
-    from . import compiler, prefetch_intrinsic  # noqa: F401 - imported late, because Numba loads slowly
+    from . import compiler
 
     compiled = compiler.compiled(kernel, arguments, name)
     if CACHE is not None:
         save_kernel(CACHE / f"{name}{SUFFIX}", compiled)
     return compiled
-
-
-def _compile_related(kernel: Kernel) -> None:
-    """Compile all kernels that are used together with this one, and tell the user how long it will take."""
-    from . import parallel_compiler
-
-    kernels = parallel_compiler.find_related(kernel, find_native_code)
-    if len(kernels) > 1:
-        seconds = parallel_compiler.estimate_seconds(kernels)
-        notify(COMPILING_MESSAGE.format(len(kernels), seconds))
-        parallel_compiler.compile_ahead(kernels)

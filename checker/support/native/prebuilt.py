@@ -1,7 +1,7 @@
 """Reads and writes the kernels (compiled Python functions) that ship with the package, in one file for each folder.
 
 The first line of a `*.kernels` file is JSON. It gives each kernel's name (`build_symbol_name`), result and argument
-types, build workload, and the length and digest of its code. The native code of all kernels follows in the same order.
+types, build workloads, and the length and digest of its code. The native code of all kernels follows in the same order.
 """
 
 from __future__ import annotations
@@ -27,13 +27,12 @@ GENERIC_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 class PrebuiltKernel(NamedTuple):
     """A precompiled kernel with its argument types as strings.
 
-    `workload` numbers the first sample job of `cli.build_kernels.workloads` that uses it. Kernels of one workload
-    are needed together.
+    `workloads` has one bit for each sample job of `cli.build_kernels.workloads` that runs it.
     """
 
     compiled: CompiledKernel
     argument_types: list[Any]
-    workload: int
+    workloads: int
 
     @property
     def kernel(self) -> str:
@@ -54,11 +53,11 @@ def read_prebuilt(folder: Path) -> dict[str, PrebuiltKernel]:
     try:
         head, _, code = (folder / KERNELS_FILE).read_bytes().partition(b"\n")
         found, at = {}, 0
-        for name, results, types, workload, length, digest in json.loads(head):
+        for name, results, types, workloads, length, digest in json.loads(head):
             own = code[at : at + length]
             at += length
             if hashlib.sha256(own).hexdigest() == digest:
-                found[name] = PrebuiltKernel(CompiledKernel(name, results, own), types, workload)
+                found[name] = PrebuiltKernel(CompiledKernel(name, results, own), types, workloads)
     except (OSError, ValueError, TypeError):
         return {}
     return found
@@ -68,8 +67,8 @@ def write_prebuilt(folder: Path, kernels: Iterable[PrebuiltKernel]) -> None:
     """Write the kernels file of a folder."""
     ordered = sorted(kernels, key=lambda each: each.compiled.name)
     head = [
-        [name, results, types, workload, len(code), hashlib.sha256(code).hexdigest()]
-        for (name, results, code), types, workload in ordered
+        [name, results, types, workloads, len(code), hashlib.sha256(code).hexdigest()]
+        for (name, results, code), types, workloads in ordered
     ]
     lines = [json.dumps(head, separators=(",", ":")).encode(), b"".join(each.compiled.code for each in ordered)]
     (folder / KERNELS_FILE).write_bytes(b"\n".join(lines))

@@ -1,4 +1,4 @@
-"""Stores, loads and calls the native code of kernels (compiled Python functions), without importing Numba.
+"""Stores, loads and calls the native code of kernels (compiled Python functions).
 
 A compiled kernel takes two pointers: to its arguments as 64-bit words, and to space for its results. An integer is
 passed as it is, a float as its bits, and a tuple as its items in order. An array is passed as the address of the NumPy
@@ -15,6 +15,7 @@ import struct
 import threading
 from array import array
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -46,7 +47,7 @@ First comes the nesting: class and length for each tuple, None for any other val
 and the dtype and dimensions of each array.
 """
 
-_ENTRY_TYPE = ctypes.CFUNCTYPE(ctypes.c_int32, *(ctypes.c_void_p,) * 4)
+_ENTRY_TYPE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p)
 _load_lock = threading.RLock()
 
 
@@ -64,6 +65,7 @@ class LoadedKernel:
     def __init__(self, compiled: CompiledKernel) -> None:
         """Load the code. Not thread-safe: the whole process shares one LLVM engine."""
         self.compiled = compiled
+        self.was_run = False
         engine = _llvm_engine()
         engine.add_object_file(llvm.ObjectFileRef.from_data(compiled.code))
         engine.finalize_object()
@@ -72,10 +74,8 @@ class LoadedKernel:
     def __call__(self, words: array[int]) -> Any:
         """Call the kernel with marshalled arguments; return None, a number, or a tuple of numbers."""
         results = (ctypes.c_uint64 * MAX_RESULTS)()
-        unused = ctypes.c_void_p()  # Numba's unused output slots for a return value and an exception
-        failed = self._call(ctypes.addressof(unused), ctypes.addressof(unused), words.buffer_info()[0], results)
-        if failed:
-            raise RuntimeError(f"a kernel ended with status {failed}")
+        self._call(words.buffer_info()[0], results)
+        self.was_run = True
         types = self.compiled.results
         if isinstance(types, str):
             return _unmarshal_result(types, results[0])
@@ -213,7 +213,8 @@ def save_kernel(file: Path, compiled: CompiledKernel) -> None:
         new.write_bytes(head.encode() + b"\n" + compiled.code)
         new.replace(file)
     except OSError:
-        new.unlink(missing_ok=True)
+        with suppress(OSError):
+            new.unlink()
 
 
 def load_kernel(file: Path) -> CompiledKernel | None:

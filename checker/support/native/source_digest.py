@@ -1,7 +1,7 @@
 """A digest of the sources of a kernel (a compiled Python function), which shows whether its cached code is current.
 
 The digest covers the text of the function and of all kernels that it calls, the constants that they use, the fields of
-their tuple arguments, and `compiler.py`. It leaves out docstrings, comments and blank lines.
+their tuple arguments, and the compiler. It leaves out docstrings, comments and blank lines.
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ from typing import Any
 import numpy as np
 
 from .runtime import DATA_OFFSET, ArgumentTypes, Kernel, KernelDispatch
+
+_COMPILER_FILES = ("compiler.py", "translator.py", "ir_builder.py")
 
 _TOP_LEVEL = ("@", "def ", "class ", "async ")
 """Prefixes of a line that starts a top-level function or class."""
@@ -46,8 +48,9 @@ def describe_type(kind: Any) -> Any:
 
 @cache
 def _compiler_source() -> bytes:
-    lines = Path(__file__).with_name("compiler.py").read_text("utf-8").splitlines()
-    return "\n".join([str(DATA_OFFSET), *filter(None, strip_documentation(tuple(lines)))]).encode()
+    files = (tuple(Path(__file__).with_name(name).read_text("utf-8").splitlines()) for name in _COMPILER_FILES)
+    lines = (line for file in files for line in strip_documentation(file) if line)
+    return hashlib.sha256("\n".join([str(DATA_OFFSET), *lines]).encode()).digest()
 
 
 @cache

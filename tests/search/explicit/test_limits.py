@@ -1,6 +1,6 @@
 """Tests of state, time and memory limits and of interrupts: a stopped search is incomplete and keeps its counts.
 
-Also tests that results depend neither on the hash seed nor on the cache of kernels (functions compiled by Numba).
+Also tests that results depend neither on the hash seed nor on the cache of kernels (compiled functions).
 RST-1b selects a variant of the model `rst` that violates causal order.
 """
 
@@ -146,15 +146,9 @@ print(json.dumps(shown))
 """
 
 
-WITHOUT_PREBUILT_KERNELS = """
-from precede.checker.support.native import prebuilt
-prebuilt.KERNELS_FILE = "none.kernels"
-"""
-
-
-def run_program(before: str = "", **environment: str) -> Any:
+def run_program(**environment: str) -> Any:
     done = subprocess.run(
-        [sys.executable, "-c", before + PROGRAM],
+        [sys.executable, "-c", PROGRAM],
         env=os.environ | environment,
         capture_output=True,
         text=True,
@@ -171,7 +165,7 @@ def test_results_do_not_depend_on_the_hash_seed() -> None:
 @pytest.mark.sweep
 def test_without_a_writable_cache_folder_the_result_is_the_same_and_says_so(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("not a folder")
-    result = run_program(WITHOUT_PREBUILT_KERNELS, NUMBA_CACHE_DIR=str(tmp_path / "file"))
+    result = run_program(PRECEDE_NO_PREBUILT="1", NUMBA_CACHE_DIR=str(tmp_path / "file"))
     assert len(result["notes"]) == 1 and "compiled kernels are not kept" in result["notes"][0]
     assert result["distinct_states"] == run_program()["distinct_states"]
 

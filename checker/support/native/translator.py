@@ -1,0 +1,464 @@
+"""Translates the source of kernels to LLVM functions, in one pass that also infers the types.
+
+It takes the part of Python that kernels use: numbers, arrays, tuples, `if`, `while`, `for`, and calls of kernels and of
+a few built-in functions. Anything else raises `Unsupported`. A function is translated once for each combination of
+argument types. Each assignment may give a variable a new type, and where paths meet, the types are unified. A variable
+can be read only where every path has assigned it.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import math
+from collections.abc import Callable, Sequence
+from functools import cache, reduce
+from types import ModuleType
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from .ir_builder import (
+    BOOL,
+    FLOAT,
+    INT,
+    NOTHING,
+    UINT,
+    Array,
+    Builder,
+    Group,
+    Number,
+    Record,
+    Type,
+    Unsupported,
+    Value,
+    constant,
+    group,
+    number_type,
+    register_types,
+    unify,
+)
+from .runtime import Kernel, KernelDispatch, flat, prefetch
+
+Variables = dict[str, Value]
+
+RESULT = "<result>"
+"""The name under which a returned value, or that of a conditional expression, travels along an `Edge`."""
+
+
+class Edge(NamedTuple):
+    """A block that still lacks its final jump, and the variables at its end."""
+
+    block: list[str]
+    variables: Variables
+
+
+class Function(NamedTuple):
+    """A translated kernel: its LLVM name, its result type and its definition."""
+
+    symbol: str
+    result: Type
+    text: str
+
+
+class Module:
+    """The LLVM functions of a kernel and of all kernels that it calls."""
+
+    def __init__(self) -> None:
+        self.functions: dict[tuple[Kernel, tuple[Type, ...]], Function] = {}
+        self._active: set[Kernel] = set()
+
+    def call(self, builder: Builder, kernel: Kernel, arguments: Sequence[Value]) -> Value:
+        """Emit a call of a kernel, which is translated first if these argument types are new."""
+        key = kernel, tuple(each.type for each in arguments)
+        if key not in self.functions:
+            if kernel in self._active:
+                raise Unsupported(f"the recursion of {kernel.name}")
+            self._active.add(kernel)
+            self.functions[key] = _Translator(self, kernel).translate(key[1])
+            self._active.remove(kernel)
+        symbol, result, _ = self.functions[key]
+        packed = builder.emit(f"call {_struct(result)} {symbol}({_parameters(arguments)})")
+        places = range(len(register_types(result)))
+        return Value(result, tuple(builder.emit(f"extractvalue {_struct(result)} {packed}, {i}") for i in places))
+
+
+def _struct(type: Type) -> str:
+    return "{" + ", ".join(register_types(type)) + "}"
+
+
+def _parameters(values: Sequence[Value]) -> str:
+    """List the registers of values with their types. LLVM moves loads out of loops if it knows a record's size."""
+    return ", ".join(
+        f"{kind} align 8 dereferenceable({8 * value.type.offsets[-1] or 1}) {register}"
+        if isinstance(value.type, Record)
+        else f"{kind} {register}"
+        for value in values
+        for kind, register in zip(register_types(value.type), value.registers, strict=True)
+    )
+
+
+@cache
+def _parse_definitions(source: tuple[str, ...]) -> dict[int, ast.FunctionDef]:
+    """Return the functions of a file by the number of their first line, which may hold a decorator."""
+    found = (node for node in ast.walk(ast.parse("\n".join(source))) if isinstance(node, ast.FunctionDef))
+    return {min([node.lineno, *(each.lineno for each in node.decorator_list)]): node for node in found}
+
+
+def _unify_variables(edges: Sequence[Edge]) -> dict[str, Type]:
+    """Return the common type of each variable. One that lacks a value on some path, or a common type, is left out."""
+    types: dict[str, Type] = {}
+    for name, first in edges[0].variables.items():
+        common: Type | None = first.type
+        for edge in edges[1:]:
+            if (other := edge.variables.get(name)) is not first:
+                common = common and other and unify(common, other.type)
+        if common is not None:
+            types[name] = common
+    return types
+
+
+class _Translator(Builder):
+    """Translates one kernel for one combination of argument types."""
+
+    def __init__(self, module: Module, kernel: Kernel) -> None:
+        super().__init__()
+        self.module, self.kernel = module, kernel
+        self.variables: Variables = {}
+        self.exits: dict[type, list[Edge]] = {ast.Return: [], ast.Break: [], ast.Continue: []}
+
+    def translate(self, types: Sequence[Type]) -> Function:
+        code = self.kernel.function.__code__
+        definition = _parse_definitions(tuple(self.kernel.source)).get(code.co_firstlineno)
+        if definition is None or definition.name != code.co_name or len(types) != code.co_argcount:
+            raise Unsupported(f"{self.kernel.name}: it needs a `def` in a source file, and all its arguments")
+        parameters = [self.new_value(type) for type in types]
+        self.variables = dict(zip(code.co_varnames, parameters, strict=False))
+        self.run([*definition.body, ast.Return(None, lineno=definition.lineno)])
+        result = self.join_results(self.exits[ast.Return])
+        packed, struct = "zeroinitializer", _struct(result.type)
+        for place, (kind, register) in enumerate(zip(register_types(result.type), result.registers, strict=True)):
+            packed = self.emit(f"insertvalue {struct} {packed}, {kind} {register}, {place}")
+        self.block.append(f"ret {struct} {packed}")
+        symbol = f'@"{code.co_name}.{len(self.module.functions)}"'
+        inline = "alwaysinline" if self.kernel.inlined else ""
+        head = f"define internal {struct} {symbol}({_parameters(parameters)}) nounwind {inline}"
+        return Function(symbol, result.type, f"{head} {{\n{self.body()}}}\n")
+
+    # Control flow
+
+    def edge(self) -> Edge:
+        return Edge(self.block, dict(self.variables))
+
+    def join(self, edges: Sequence[Edge]) -> bool:
+        """Continue where these paths meet. Return False if there are none."""
+        if len(edges) == 1:
+            self.block, self.variables = edges[0].block, dict(edges[0].variables)
+        elif edges:
+            variables = dict(edges[0].variables)
+            types = _unify_variables(edges)
+            changed = [name for name in types if any(edge.variables[name] != variables[name] for edge in edges)]
+            merged = {name: self.new_value(types[name]) for name in changed}
+            target = self.new_block()
+            self.connect(edges, target, merged)
+            self.block, self.variables = target, {name: variables[name] for name in types} | merged
+        return bool(edges)
+
+    def connect(self, edges: Sequence[Edge], target: list[str], merged: Variables) -> None:
+        """Let the edges jump to `target`, and define the `merged` values there by phi instructions."""
+        for name, value in merged.items():
+            incoming = []
+            for self.block, variables in edges:
+                incoming.append((self.convert(variables[name], value.type).registers, self.block[0]))
+            for place, kind in enumerate(register_types(value.type)):
+                sources = ", ".join(f"[{registers[place]}, %{label}]" for registers, label in incoming)
+                target.insert(1, f"{value.registers[place]} = phi {kind} {sources}")
+        for edge in edges:
+            edge.block.append(f"br label %{target[0]}")
+
+    def result_edge(self, value: Value) -> Edge:
+        return Edge(self.block, self.variables | {RESULT: value})
+
+    def join_results(self, edges: Sequence[Edge]) -> Value:
+        if not self.join(edges) or RESULT not in self.variables:
+            raise Unsupported("results without a common type")
+        return self.variables.pop(RESULT)
+
+    def fork(self, condition: Value) -> tuple[list[Edge], list[Edge]]:
+        """Branch on a value; return the paths on which it is true, and those on which it is false."""
+        register = self.convert(condition, BOOL).register
+        yes, no = self.new_block(), self.new_block()
+        self.block.append(f"br i1 {register}, label %{yes[0]}, label %{no[0]}")
+        return [Edge(yes, dict(self.variables))], [Edge(no, dict(self.variables))]
+
+    def branch(self, test: ast.expr) -> tuple[list[Edge], list[Edge]]:
+        """Like `fork`, for a condition that may short-circuit."""
+        if isinstance(test, ast.Constant) and test.value is True:
+            return [self.edge()], []
+        if not isinstance(test, ast.BoolOp):
+            return self.fork(self.evaluate(test))
+        order = 1 if isinstance(test.op, ast.And) else -1
+        undecided: list[Edge] = [self.edge()]
+        decided: list[Edge] = []
+        for operand in test.values:
+            if self.join(undecided):
+                undecided, more = self.branch(operand)[::order]
+                decided += more
+        return (undecided, decided) if order == 1 else (decided, undecided)
+
+    def run(self, statements: Sequence[ast.stmt]) -> list[Edge]:
+        """Translate statements, and return the path that leaves them at the end, if there is one."""
+        for statement in statements:
+            try:
+                if not self.execute(statement):
+                    return []
+            except Unsupported as error:
+                error.location = error.location or f"{self.kernel.name}, line {statement.lineno}: "
+                raise
+        return [self.edge()]
+
+    def execute(self, statement: ast.stmt) -> bool:
+        """Translate a statement, and return whether the next one can be reached."""
+        match statement:
+            case ast.Pass() | ast.Expr(ast.Constant()):
+                pass
+            case ast.Expr(expression):
+                self.evaluate(expression)
+            case ast.Assign(targets, expression):
+                value = self.evaluate(expression)
+                for target in targets:
+                    self.assign(target, value)
+            case ast.AugAssign(ast.Name(name) as target, operator, right):
+                self.variables[name] = self.evaluate(ast.BinOp(target, operator, right))
+            case ast.AugAssign(ast.Subscript(array, index), operator, right):
+                view = self.locate(self.evaluate(array), index)
+                self.store(view, self.binary(type(operator).__name__, self.load(view), self.evaluate(right)))
+            case ast.If(test, body, otherwise):
+                sides = zip(self.branch(test), (body, otherwise), strict=True)
+                return self.join([end for edges, side in sides if self.join(edges) for end in self.run(side)])
+            case ast.While(test, body, []):
+                return self.loop(statement, lambda: self.branch(test), lambda: self.run(body))
+            case ast.For(orelse=[]):
+                return self.iterate(statement)
+            case ast.Return(returned):
+                value = self.evaluate(returned) if returned else NOTHING
+                self.exits[ast.Return].append(Edge(self.block, {RESULT: value}))
+                return False
+            case ast.Break() | ast.Continue():
+                self.exits[type(statement)].append(self.edge())
+                return False
+            case _:
+                raise Unsupported(f"the statement {type(statement).__name__}")
+        return True
+
+    def loop(
+        self,
+        node: ast.stmt,
+        test: Callable[[], tuple[list[Edge], list[Edge]]],
+        body: Callable[[], list[Edge]],
+        counter: str = "",
+    ) -> bool:
+        """Translate a loop, and again with wider types until its variables end an iteration as they began it."""
+        assigned = {counter} | {n.id for n in ast.walk(node) if isinstance(n, ast.Name) and type(n.ctx) is ast.Store}
+        entry, outer, first_block = self.edge(), self.exits, len(self.blocks)
+        types = {name: value.type for name, value in entry.variables.items()}
+        while True:
+            self.exits = {kind: [] for kind in outer}
+            carried = {name: self.new_value(type) for name, type in types.items() if name in assigned}
+            start = Edge(self.new_block(), {name: entry.variables[name] for name in types} | carried)
+            self.join([start])
+            staying, leaving = test()
+            repeating = (body() if self.join(staying) else []) + self.exits[ast.Continue]
+            wider = _unify_variables([start, *repeating])
+            if wider == types:
+                break
+            types = wider
+            del self.blocks[first_block:]
+        self.connect([entry, *repeating], start.block, carried)
+        outer[ast.Return] += self.exits[ast.Return]
+        leaving += self.exits[ast.Break]
+        self.exits = outer
+        return self.join(leaving)
+
+    def iterate(self, node: ast.For) -> bool:
+        """Translate a loop over a range, an array or a tuple."""
+        items, step = None, constant(1)
+        if isinstance(node.iter, ast.Call) and self.resolve(node.iter.func) is range:
+            limits = [self.evaluate(argument) for argument in node.iter.args]
+            common = reduce(lambda a, b: unify(a, b) or FLOAT, (limit.type for limit in limits))
+            if not isinstance(common, Number) or common.kind not in "iu":
+                raise Unsupported("a range over these types")
+            kind = INT if common == INT else UINT
+            bounds = [constant(0), *limits] if len(limits) == 1 else limits
+            start, stop, step = (self.convert(each, kind) for each in [*bounds, step][:3])
+        else:
+            items = self.evaluate(node.iter)
+            start, stop = constant(0), self.length(items)
+        counter = f"<counter {len(self.blocks)}>"
+        self.variables[counter] = start
+
+        def test() -> tuple[list[Edge], list[Edge]]:
+            below, above = (self.compare(operator, self.variables[counter], stop) for operator in ("Lt", "Gt"))
+            return self.fork(below if step.register == "1" else self.select(is_descending, above, below))
+
+        def body() -> list[Edge]:
+            index = self.variables[counter]
+            following = self.emit(f"add {'nsw' if index.type == INT else 'nuw'} i64 {index.register}, {step.register}")
+            self.variables[counter] = Value(index.type, (following,))
+            self.assign(node.target, index if items is None else self.item(items, index))
+            return self.run(node.body)
+
+        is_descending = self.compare("Lt", step, Value(step.type, ("0",)))
+        return self.loop(node, test, body, counter)
+
+    def assign(self, target: ast.expr, value: Value) -> None:
+        match target:
+            case ast.Name(name):
+                self.variables[name] = value
+            case ast.Tuple(parts):
+                for part, item in zip(parts, self.unpack(value), strict=True):
+                    self.assign(part, item)
+            case ast.Subscript(array, index):
+                view = self.locate(self.evaluate(array), index)
+                if isinstance(view.type, Array) and view.type.dimensions:
+                    self.module.call(self, _FILL, [self.flatten(view), value])
+                else:
+                    self.store(view, value)
+            case _:
+                raise Unsupported(f"an assignment to {ast.unparse(target)}")
+
+    # Expressions
+
+    def resolve(self, node: ast.expr) -> Any:
+        """Return the Python object that a global name, or an attribute of a module, stands for; else None."""
+        function = self.kernel.function
+        if isinstance(node, ast.Attribute) and isinstance(module := self.resolve(node.value), ModuleType):
+            return getattr(module, node.attr, None)
+        if not isinstance(node, ast.Name) or node.id in function.__code__.co_varnames:
+            return None
+        if node.id in function.__code__.co_freevars and function.__closure__:
+            return function.__closure__[function.__code__.co_freevars.index(node.id)].cell_contents
+        return function.__globals__.get(node.id, vars(builtins).get(node.id))
+
+    def evaluate(self, node: ast.expr) -> Value:
+        match node:
+            case ast.Name(name) if name in self.variables:
+                return self.variables[name]
+            case ast.Name() | ast.Attribute() if (found := self.resolve(node)) is not None:
+                return constant(found)
+            case ast.Name(name):
+                raise Unsupported(f"reading `{name}` unless every path has assigned it, with compatible types")
+            case ast.Attribute(owner, name):
+                return self.attribute(self.evaluate(owner), name)
+            case ast.Subscript(owner, index):
+                value = self.evaluate(owner)
+                if isinstance(value.type, Array):
+                    return self.load(self.locate(value, index))
+                return self.item(value, self.evaluate(index))
+            case ast.Constant(number):
+                return constant(number)
+            case ast.UnaryOp(ast.USub(), ast.Constant(int(number))):
+                return constant(-number)
+            case ast.UnaryOp(operator, operand):
+                return self.unary(type(operator).__name__, self.evaluate(operand))
+            case ast.BinOp(left, arithmetic, right):
+                return self.binary(type(arithmetic).__name__, self.evaluate(left), self.evaluate(right))
+            case ast.Compare():
+                return self.compare_chain(node)
+            case ast.BoolOp(connective, [*operands, last]):
+                results = []
+                for operand in operands:
+                    value = self.evaluate(operand)
+                    undecided, decided = self.fork(value)[:: 1 if isinstance(connective, ast.And) else -1]
+                    self.join(decided)
+                    results.append(self.result_edge(value))
+                    self.join(undecided)
+                return self.join_results([*results, self.result_edge(self.evaluate(last))])
+            case ast.IfExp(test, yes, no):
+                sides = zip(self.branch(test), (yes, no), strict=True)
+                return self.join_results([self.result_edge(self.evaluate(e)) for edges, e in sides if self.join(edges)])
+            case ast.Tuple(items):
+                return group(map(self.evaluate, items))
+            case ast.Call(function, arguments, []):
+                values: list[Value] = []
+                for argument in arguments:
+                    if isinstance(argument, ast.Starred):
+                        values += self.unpack(self.evaluate(argument.value))
+                    else:
+                        values.append(self.evaluate(argument))
+                return self.call(self.resolve(function), values)
+        raise Unsupported(f"the expression {ast.unparse(node)}")
+
+    def unpack(self, value: Value) -> list[Value]:
+        if not isinstance(value.type, Group | Record):
+            raise Unsupported("unpacking something other than a tuple")
+        return [self.item(value, constant(number)) for number in range(len(value.type.items))]
+
+    def compare_chain(self, node: ast.Compare) -> Value:
+        left, failed = self.evaluate(node.left), []
+        for operator, operand in zip(node.ops, node.comparators, strict=True):
+            right = self.evaluate(operand)
+            result, left = self.compare(type(operator).__name__, left, right), right
+            if operand is not node.comparators[-1]:
+                holds, fails = self.fork(result)
+                self.join(fails)
+                failed.append(self.result_edge(result))
+                self.join(holds)
+        return self.join_results([*failed, self.result_edge(result)]) if failed else result
+
+    def attribute(self, owner: Value, name: str) -> Value:
+        if isinstance(owner.type, Record) and name in (fields := getattr(owner.type.kind, "_fields", ())):
+            return self.item(owner, constant(fields.index(name)))
+        if isinstance(owner.type, Array) and name == "shape":
+            return group(Value(INT, (length,)) for length in owner.registers[1:])
+        if isinstance(owner.type, Array) and name == "size":
+            return self.size(owner)
+        raise Unsupported(f"the attribute {name}")
+
+    def locate(self, array: Value, index: ast.expr) -> Value:
+        """Return `array[index]` as a view. Only the last index may be a slice, so that the view is contiguous."""
+        indices = index.elts if isinstance(index, ast.Tuple) else [index]
+        for each in indices:
+            if isinstance(each, ast.Slice) and each is indices[-1] and each.step is None:
+                start, stop = (self.evaluate(end) if end else None for end in (each.lower, each.upper))
+                array = self.slice(array, start, stop)
+            else:
+                array = self.view(array, self.evaluate(each))
+        return array
+
+    def flatten(self, array: Value) -> Value:
+        assert isinstance(array.type, Array)
+        return Value(Array(array.type.element, 1), (array.register, self.size(array).register))
+
+    def call(self, function: Any, arguments: list[Value]) -> Value:
+        if isinstance(function, KernelDispatch) and isinstance(arguments[0].type, Record):
+            function = function.functions[arguments[0].type.kind]
+        if isinstance(function, Kernel):
+            return self.module.call(self, function, arguments)
+        match arguments:
+            case [value] if isinstance(function, type) and issubclass(function, np.generic | bool | float):
+                return self.convert(value, number_type(function))
+            case [value] if function is int:
+                return self.convert(value, INT) if value.type in (BOOL, FLOAT) else value
+            case [value] if function is len:
+                return self.length(value)
+            case [value] if function is abs:
+                return self.absolute(value)
+            case [Value(Array()) as array] if function is flat:
+                return self.flatten(array)
+            case [Value(Array()) as array, index] if function is prefetch:
+                return self.prefetch(array, index)
+            case [value] if function is math.log1p:
+                return Value(FLOAT, (self.emit(f"call double @log1p(double {self.convert(value, FLOAT).register})"),))
+            case [_, _, *_] if function is min or function is max:
+                return self.extreme("Lt" if function is min else "Gt", arguments)
+        raise Unsupported(f"a call of {function!r} with these arguments")
+
+
+def _fill(values: Any, number: Any) -> None:
+    """Assign a number to a slice."""
+    for index in range(len(values)):
+        values[index] = number
+
+
+_FILL = Kernel(_fill, True, NotImplemented)

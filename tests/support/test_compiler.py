@@ -1,0 +1,124 @@
+"""Tests of the compiler of kernels: control flow against Python, and the rules for numbers against Numba."""
+
+from __future__ import annotations
+
+import runpy
+from itertools import product
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from precede.checker.support.native import kernels
+from precede.checker.support.native.bounds_checks import CheckedKernel
+
+
+@pytest.fixture(autouse=True)
+def no_cache(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(kernels, "CACHE", None)
+
+
+def loops(values, a, b):
+    total, index = values[0], -1
+    for index in range(a, b, 2 if a < b else -3):
+        if index % 5 == 0:
+            continue
+        while True:
+            total += index // 2
+            if total % 3 != 0 or index // 2 % 3 == 0:
+                break
+        if total > 40:
+            return total, index
+    for value in values:
+        a, b = b, a + value
+    for value in (a, b, 7):
+        total = 2 * total + value
+    return total, index
+
+
+def views(values, a, b):
+    total = len(values[a:b]) + 10 * len(values[:b]) + 100 * len(values[a:])
+    for value in values[a:b]:
+        total = 3 * total + value
+    values[a:b] = values[a % 7 - 7]
+    values[-1] -= b
+    return total, values.shape[0]
+
+
+def conditions(values, a, b):
+    chosen = (a and b) or values[0]
+    is_between = -3 < a <= b != 4
+    fraction = 0
+    for _ in range(a):
+        fraction += 0.25
+    return chosen, is_between, not a or b > 2, min(a, b, 3), max(a, b), abs(a), fraction * 2
+
+
+@pytest.mark.parametrize("function", [loops, views, conditions])
+def test_a_kernel_computes_what_python_does(function) -> None:
+    compiled = kernels.kernel(function)
+    for a, b in product(range(-9, 20), repeat=2):
+        ours, theirs = np.arange(3, 10, dtype=np.int32), np.arange(3, 10)
+        assert (compiled(ours, a, b), list(ours)) == (function(theirs, a, b), list(theirs)), (a, b)
+
+
+def test_integers_wrap_around_and_are_unsigned_only_if_both_operands_are() -> None:
+    def edges(big, zero, small):
+        small[0] = 300
+        return big + big, big + zero, big >> 63, (zero - 1) >> 63, 5 // zero, 5 % zero, ~small[0], np.int32(big - 1)
+
+    found = kernels.kernel(edges)(np.uint64(2**63), 0, np.zeros(1, np.uint8))
+    assert found == (0, -(2**63), 1, -1, 0, 0, 255 - 44, -1)
+
+
+def test_a_tuple_of_tables_takes_a_variable_index() -> None:
+    def pick(tables, index):
+        return tables[index][1][-1, 0] + tables[index][0]
+
+    tables = tuple((10 * number, np.full((2, 3), number)) for number in range(3))
+    assert [kernels.kernel(pick)(tables, index) for index in (2, -2)] == [22, 11]
+
+
+def test_a_variable_that_may_lack_a_value_is_refused() -> None:
+    def from_earlier_iteration(count):
+        for index in range(count):
+            if index > 0:
+                return last  # noqa: F821
+            last = index  # noqa: F841
+        return 0
+
+    with pytest.raises(TypeError, match=r"from_earlier_iteration, line \d+: kernels do not support reading `last`"):
+        kernels.kernel(from_earlier_iteration)(2)
+
+
+DTYPES = ["bool", "int32", "int64", "uint8", "uint64"]
+
+EXPRESSIONS = [
+    *(f"a {operator} b" for operator in ("+", "-", "*", "//", "%", "&", "|", "^", "<", "<=", "==", "!=", ">", ">=")),
+    *("a << (b & 31)", "a >> (b & 31)", "a / (abs(np.int32(b)) % 5 + 1)", "min(a, b)", "max(a, b)", "a if i else b"),
+    *("a and b", "a or b", "~a", "not a", "np.int32(a)", "np.uint8(a)", "np.uint64(a)", "np.int64(a)", "np.bool_(a)"),
+    *("a + 0x9E3779B97F4A7C15", "a > 0", "a != -1", "(a & 7) * 0.5"),
+]
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("dtypes", list(product(DTYPES, repeat=2)), ids="-".join)
+def test_numbers_follow_the_rules_of_numba(dtypes: tuple[str, str], tmp_path: Path) -> None:
+    """Each result is stored as a float too, which shows whether its type is signed."""
+    lines = ["import numpy as np", "def compute(first, second, i, j, bits, floats):", "  a, b = first[i], second[j]"]
+    for place, expression in enumerate(EXPRESSIONS):
+        lines += [f"  floats[{place}] = {expression}", f"  if floats[{place}] < 4e18: bits[{place}] = {expression}"]
+    (tmp_path / "generated.py").write_text("\n".join(lines))
+    namespace = runpy.run_path(str(tmp_path / "generated.py"))
+    function = namespace["compute"]
+    function.__globals__.update(namespace)
+    numbers = np.array([0, 1, 2, 7, 200, -1, -7, 2**31 - 1, 1 - 2**31, 2**53 + 1, -(2**61)])
+    first, second = (numbers.astype(dtype) for dtype in dtypes)
+    both = kernels.kernel(function), CheckedKernel(function, False, NotImplemented)
+    for i, j in product(range(len(numbers)), repeat=2):
+        results = []
+        for compiled in both:
+            bits, floats = np.zeros(len(EXPRESSIONS), np.int64), np.zeros(len(EXPRESSIONS))
+            compiled(first, second, i, j, bits, floats)
+            results.append(dict(zip(EXPRESSIONS, zip(bits.tolist(), floats.tolist(), strict=True), strict=True)))
+        assert results[0] == results[1], (first[i], second[j])
