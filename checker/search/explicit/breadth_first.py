@@ -1,11 +1,11 @@
-"""Breadth-first search, level by level, on two threads.
+"""Breadth-first search, level by level, on all threads.
 
 If every step adds an event to a causal past, all runs to a state have the same length: the state graph is *graded*.
 Duplicates then occur only within a level, so only two levels stay in memory. For older states the search stores just
 the parent and the action, to rebuild counterexamples. With signals, buffers or faults it stores all states.
 
-One bit of a state's hash assigns it to one of two halves of its level. Each thread first expands half of a block of
-states, then inserts successors into its own half of the next level. So thread timing cannot change the result.
+One bit of a state's hash assigns it to one of two halves of its level. The threads expand a block of states (`blocks`),
+and insert its successors into the halves (`visited`) while the main thread computes the local steps that were missing.
 
 `CallPrefetcher` lets a worker process call the model for later states of the level meanwhile. Local steps are still
 added block by block, so the states, their order and the counterexamples stay the same.
@@ -17,16 +17,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from contextlib import closing
+from functools import partial
 
 import numpy as np
 
 from precede.checker.core.result import Schedule
+from precede.checker.support.thread_pool import Phase
+from .blocks import BLOCKS_PER_LEVEL, BlockBuffers, BlockSearch, list_waiting
 from .call_batches import list_new_receives_in_level
 from .enabled_actions import RENDEZVOUS
-from .search import CycleFinder, Search, ThreadPair, ViolationSite, pad_states
-from .successors import expand_states
+from .search import CycleFinder, Search, ViolationSite
 from .tables import Array, StateStore, reserve_map
-from .visited import half_of, insert_half
+from .visited import claim_slots, half_of, reserve_index, reserve_rows, store_claimed, widen_rows
 
 PREFETCH_BATCH_SIZE = 2500
 """The most model calls in one batch. No state can be expanded during a level's first batch, so it must be small."""
@@ -72,7 +74,58 @@ class CallPrefetcher:
         return is_done and all(goes_on)
 
 
-class BreadthFirstSearch(Search):
+class Insertion:
+    """Inserts the successors in `buffers` into the two `halves` of a level, each with `shards` tasks at a time."""
+
+    def __init__(self, halves: list[StateStore], buffers: BlockBuffers, parts: int, shards: int) -> None:
+        self._halves, self._buffers, self._shards = halves, buffers, shards
+        self._starts, self._sizes = buffers.starts[:parts], buffers.sizes[:parts]
+        self.successors = int(self._sizes.sum())
+        self._counts = np.zeros((2, shards + 1, parts), np.int64)
+        self._deferred = np.zeros((2, shards + 1), np.int64)
+
+    def list_phases(self) -> list[Phase]:
+        """Return the tasks. The states count as stored when the last has run."""
+        shards = [(half, shard) for shard in range(self._shards) for half in (0, 1)]
+        return [
+            [self._reserve_rows],
+            [partial(self._reserve_index, half) for half in (0, 1)],
+            [partial(self._claim, *shard) for shard in shards],
+            [partial(self._claim, half, self._shards) for half in (0, 1) if self._shards > 1],
+            [partial(self._store, *shard) for shard in shards],
+            [self._update_sizes],
+        ]
+
+    def _reserve_rows(self) -> None:
+        for half in (0, 1):  # one after the other, since a half that moves takes its memory twice
+            self._halves[half] = reserve_rows(self._halves[half], self.successors)
+
+    def _reserve_index(self, half: int) -> None:
+        self._halves[half] = reserve_index(self._halves[half], self.successors)
+
+    def _claim(self, half: int, shard: int) -> None:
+        if shard < self._shards or self._deferred[half].any():
+            self._deferred[half, shard] = claim_slots(
+                self._halves[half], half, shard, self._shards, self._buffers.successors, self._starts, self._sizes,
+                self._buffers.claims[half], self._counts[half], self._new_scratch(),
+            )  # fmt: skip
+
+    def _store(self, half: int, task: int) -> None:
+        begin, end = (len(self._sizes) * cut // self._shards for cut in (task, task + 1))
+        rows, buffers = self._halves[half], self._buffers
+        first = int(rows.size[0] + self._counts[half, :, :begin].sum())
+        parts = self._starts[begin:end], self._sizes[begin:end]
+        store_claimed(rows, first, buffers.successors, *parts, buffers.claims[half], self._new_scratch())
+
+    def _new_scratch(self) -> Array:
+        return np.empty(self._sizes.max(), np.int32)
+
+    def _update_sizes(self) -> None:
+        for rows, counts in zip(self._halves, self._counts, strict=True):
+            rows.size[0] += counts.sum()
+
+
+class BreadthFirstSearch(BlockSearch):
     """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h.
 
     `level` holds the halves being expanded and `next_level` those being filled. If the state graph is not graded they
@@ -88,16 +141,17 @@ class BreadthFirstSearch(Search):
         """Yield the state vectors of each level, in two halves, until the search ends or is stopped."""
         self.parents: list[list[tuple[Array, Array]]] = []
         self.begin = [0, 0]
-        self.workers = (self.new_buffers(1), self.new_buffers(1))
         self.level = [self.new_store(0), self.new_store(0)]
         self.level[self.initial_half()] = self.new_initial_store()
-        with closing(ThreadPair(self.space.caller.is_busy)) as self.threads:
+        with closing(self.threads):
             while True:
                 self._archive_parents()
                 yield [half.row[begin : half.size[0]] for half, begin in zip(self.level, self.begin, strict=True)]
                 if self.is_decided:
                     return
                 numbers = self._frontier()
+                if len(numbers) > BLOCKS_PER_LEVEL * self.block:
+                    numbers.sort(kind="stable")  # states that were found together need the same table entries
                 ends = [int(half.size[0]) for half in self.level]
                 finished = False
                 try:
@@ -158,18 +212,14 @@ class BreadthFirstSearch(Search):
         """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
         previous_size = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
         estimate = int(rows * min(rows / previous_size, 3)) // 2
-        return self.new_store(estimate * 3 // 4, spare=estimate // 4 + min(rows, self.block) * 4)
+        return self.new_store(estimate * 3 // 4, spare=estimate + min(rows, self.block_size(0, rows)) * 8)
 
     def _expand_until(self, numbers: Array, limit: int) -> bool:
         """Expand the next blocks of the level that lie within `numbers[:limit]`; return False if stopped."""
-        while self._position < (end := min(self._position + self.block_size(self.states), len(numbers))) <= limit:
-            waiting = block = numbers[self._position : end]
-            while len(waiting):
-                self._expand_block(waiting)
-                waiting = np.concatenate([w.missing.rows[: w.missing.row_count[0]] for w in self.workers])
-                self.states = self._states_before + count_states(self.next_level)
-                if len(waiting) and not all([self.compute_missing(worker.missing) for worker in self.workers]):
-                    return False
+        while self._position < (end := self._block_end(len(numbers))) <= limit:
+            block = numbers[self._position : end]
+            if not self._expand_block(block):
+                return False
             if self.monitor.global_monitor.items:
                 self._check_block(block)
             self._position = end
@@ -177,6 +227,9 @@ class BreadthFirstSearch(Search):
             if self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.is_decided:
                 return False
         return True
+
+    def _block_end(self, level: int) -> int:
+        return min(self._position + self.block_size(self.states, level), level)
 
     def _check_block(self, numbers: Array) -> None:
         """Check the global properties on these states of the level."""
@@ -188,36 +241,26 @@ class BreadthFirstSearch(Search):
         """Lengthen all state vectors to hold more packets in transit."""
         super().widen(length)
         length = len(self.initial)
-        for halves in (self.level, self.next_level):
-            for number, half in enumerate(halves):
-                halves[number] = half._replace(row=pad_states(half.row, length))
+        for halves in (self.level, self.next_level) if self.space.graded else (self.level,):
+            for number in (0, 1):
+                halves[number] = widen_rows(halves[number], length)
 
-    def _expand_block(self, numbers: Array) -> None:
-        """Expand the states with these numbers into the next level, skipping those with missing local steps."""
-        middle = len(numbers) // 2
-        parts = (numbers[:middle], numbers[middle:])
-        for worker, part in zip(self.workers, parts, strict=True):
-            self.reset_buffers(worker, len(part))
-        even, odd = self.level[0].row, self.level[1].row
-
-        def expand(index: int) -> None:
-            part = parts[index]
-            expand_states(even, odd, part, 0, len(part), *self.kernel_arguments(self.workers[index]))
-
-        self.threads.run_both(expand, len(numbers))
-        for worker in self.workers:
-            self.collect_violations(worker.found, lambda _: self.depth)
-        successors = [worker.successors for worker in self.workers]
-        total = sum(int(own.size[0]) for own in successors)
-        self.transitions += total
-        for number, half in enumerate(self.next_level):
-            self.next_level[number] = self.reserve_store(half, total)
-
-        def insert(half: int) -> None:
-            for own in successors:
-                insert_half(self.next_level[half], half, own)
-
-        self.threads.run_both(insert, len(numbers))
+    def _expand_block(self, numbers: Array) -> bool:
+        """Expand the states with these numbers into the next level; return False if interrupted."""
+        while len(numbers):
+            parts = self.expand_parts(self.level[0].row, self.level[1].row, numbers)
+            for part in parts:
+                self.collect_violations(part.found, lambda _: self.depth)
+            shards = -(-min(self.threads.count, len(parts)) // 2)
+            insertion = Insertion(self.next_level, self.buffers, len(parts), shards)
+            self.transitions += insertion.successors
+            try:
+                if not self.store_and_complete(parts, insertion.list_phases(), len(numbers)):
+                    return False
+            finally:
+                self.states = self._states_before + count_states(self.next_level)
+            numbers = list_waiting(parts)
+        return True
 
     def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, and the state vectors before and after its last event."""

@@ -10,9 +10,9 @@ from __future__ import annotations
 import numpy as np
 
 from precede.checker.core.result import Schedule
-from .search import CycleFinder, Search, ViolationSite, pad_states
+from .search import CycleFinder, Search, ViolationSite
 from .tables import Array
-from .visited import expand_depth_first
+from .visited import expand_depth_first, reserve_index, reserve_rows, widen_rows
 
 BLOCK_SIZE = 256
 """The number of states expanded between two checks of the limits."""
@@ -35,7 +35,7 @@ class DepthFirstSearch(Search):
             max_new = budget * self.max_successors
             worker = self.workers[0]
             self.reset_buffers(worker, 1)
-            self.rows = self.reserve_store(self.rows, max_new)
+            self.rows = reserve_index(reserve_rows(self.rows, max_new), max_new)
             self.depths.resize(len(self.rows.row), refcheck=False)
             if len(stack) < stack_size[0] + max_new:
                 stack.resize(2 * int(stack_size[0] + max_new), refcheck=False)
@@ -63,7 +63,7 @@ class DepthFirstSearch(Search):
     def widen(self, length: int) -> None:
         """Lengthen all state vectors to hold more packets in transit."""
         super().widen(length)
-        self.rows = self.rows._replace(row=pad_states(self.rows.row, len(self.initial)))
+        self.rows = widen_rows(self.rows, len(self.initial))
 
     def _expansion_budget(self) -> int:
         if self.watch.limits.states is None:

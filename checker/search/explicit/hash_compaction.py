@@ -13,6 +13,7 @@ from __future__ import annotations
 import tempfile
 import threading
 from contextlib import closing
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -20,9 +21,9 @@ import numpy as np
 from precede.checker.core.result import Schedule
 from precede.checker.support.errors import EnvironmentProblem
 from . import fingerprints
+from .blocks import BlockSearch, list_waiting
 from .fingerprints import count_pairs, insert_new_states, merge_sets, new_fingerprint_set, reserve_set
-from .search import Search, ThreadBuffers, ThreadPair, ViolationSite, pad_states
-from .successors import expand_states
+from .search import ThreadBuffers, ViolationSite, pad_states
 from .symmetry_hashes import fingerprint_states
 from .tables import Array
 
@@ -87,7 +88,7 @@ def _disk_error(error: OSError) -> EnvironmentProblem:
     return EnvironmentProblem(f"{tempfile.gettempdir()}: {error.strerror}; {hint}")
 
 
-class HashCompactionSearch(Search):
+class HashCompactionSearch(BlockSearch):
     """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h.
 
     `seen` holds the fingerprints of the level being filled, and `earlier` those of previous levels. `returns` says
@@ -106,10 +107,9 @@ class HashCompactionSearch(Search):
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
-        self.workers = (self.new_buffers(1), self.new_buffers(1))
         self._begin_level(1)
         self._insert_initial_state()
-        with closing(ThreadPair(self.space.caller.is_busy)) as self.threads:
+        with closing(self.threads):
             while not self.is_decided:
                 self.level = self.next_level
                 self._begin_level(sum(rows.size for rows in self.level))
@@ -164,9 +164,9 @@ class HashCompactionSearch(Search):
         """Fill the next level; return False if the search was stopped."""
         before = self.stored
         places = [0, 0]
-        remaining = sum(rows.size for rows in self.level)
+        remaining = level = sum(rows.size for rows in self.level)
         while remaining:
-            step = max(1, self.block_size(self.stored) // 2)
+            step = max(1, self.block_size(self.stored, level) // 2)
             width = len(self.initial) + 1
             ends = [min(place + step, rows.size) for place, rows in zip(places, self.level, strict=True)]
             blocks = [rows.read(place, end, width) for rows, place, end in zip(self.level, places, ends, strict=True)]
@@ -175,12 +175,8 @@ class HashCompactionSearch(Search):
             self.sizes = [block[:, 0].astype(np.int64) for block in blocks]
             waiting = np.concatenate([2 * np.arange(len(b), dtype=np.int32) + h for h, b in enumerate(blocks)])
             remaining -= len(waiting)
-            while len(waiting):
-                self._expand_block(waiting)
-                waiting = np.concatenate([w.missing.rows[: w.missing.row_count[0]] for w in self.workers])
-                self.stored = before + sum(rows.size for rows in self.next_level)
-                if len(waiting) and not all([self.compute_missing(worker.missing) for worker in self.workers]):
-                    return False
+            if not self._expand_block(waiting):
+                return False
             for half in (0, 1):
                 self._check_half(half, places[half])
             places = ends
@@ -198,42 +194,46 @@ class HashCompactionSearch(Search):
         super().widen(length)
         self.rows = [pad_states(rows, len(self.initial)) for rows in self.rows]
 
-    def _expand_block(self, numbers: Array) -> None:
-        """Expand states of the block into the next level, skipping those with missing local steps."""
-        middle = len(numbers) // 2
-        parts = (numbers[:middle], numbers[middle:])
-        for worker, part in zip(self.workers, parts, strict=True):
-            self.reset_buffers(worker, len(part))
-        even, odd = self.rows
-        orbits: list[Array] = [np.zeros(0, np.int64)] * 2
+    def expand_part(self, even: Array, odd: Array, numbers: Array, part: int) -> None:
+        """Expand states into the buffers of one part, and replace the hashes of the successors by fingerprints."""
+        super().expand_part(even, odd, numbers, part)
+        successors = self.buffers.parts[part].successors
+        self._orbits[part] = np.zeros(int(successors.size[0]), np.int64)
+        self.fingerprint(successors.row, int(successors.size[0]), successors.hash, self._orbits[part])
 
-        def expand(index: int) -> None:
-            part, successors = parts[index], self.workers[index].successors
-            expand_states(even, odd, part, 0, len(part), *self.kernel_arguments(self.workers[index]))
-            orbits[index] = np.zeros(int(successors.size[0]), np.int64)
-            self.fingerprint(successors.row, int(successors.size[0]), successors.hash, orbits[index])
+    def _expand_block(self, numbers: Array) -> bool:
+        """Expand these states of the block into the next level; return False if interrupted."""
+        while len(numbers):
+            self._orbits: dict[int, Array] = {}
+            parts = self.expand_parts(self.rows[0], self.rows[1], numbers)
+            for part in parts:
+                part.found.row[:] += 2 * self.offsets[part.found.row & 1]
+                self.collect_violations(part.found, lambda _: self.depth)
+            self.transitions += sum(map(self._count_transitions, parts))
+            added: list[tuple[int, int]] = []
+            tasks = [partial(self._insert_half, half, parts, added) for half in (0, 1)]
+            try:
+                if not self.store_and_complete(parts, [tasks], len(numbers)):
+                    return False
+            finally:
+                self.stored += sum(stored for stored, _ in added)
+                self.states += sum(states for _, states in added)
+            numbers = list_waiting(parts)
+        return True
 
-        self.threads.run_both(expand, len(numbers))
-        for worker in self.workers:
-            worker.found.row[:] += 2 * self.offsets[worker.found.row & 1]
-            self.collect_violations(worker.found, lambda _: self.depth)
-        self.transitions += sum(map(self._count_transitions, self.workers))
-        capacity = sum(len(sizes) for sizes in orbits)
-        fresh = [fingerprints.new_state_buffer(capacity, len(self.initial)) for _ in self.next_level]
-        self.seen = [reserve_set(seen, capacity) for seen in self.seen]
-
-        def insert(half: int) -> None:
-            earlier, seen = self.earlier[half], self.seen[half]
-            for worker, sizes in zip(self.workers, orbits, strict=True):
-                insert_new_states(earlier, seen, half, worker.successors, sizes, self.offsets, fresh[half])
-
-        self.threads.run_both(insert, len(numbers))
-        for half, found in enumerate(fresh):
-            size = int(found.size[0])
-            self.next_level[half].append(found.row[:size])
-            self.origins[half].append(found.origin[:size])
-            self.returns |= bool(found.returns[0])
-            self.states += int(found.row[:size, 0].sum(dtype=np.int64))
+    def _insert_half(self, half: int, parts: list[ThreadBuffers], added: list[tuple[int, int]]) -> None:
+        """Insert the successors of one half. Append to `added` how many were new, and the states they represent."""
+        capacity = sum(map(len, self._orbits.values()))
+        fresh = fingerprints.new_state_buffer(capacity, len(self.initial))
+        seen = self.seen[half] = reserve_set(self.seen[half], capacity)
+        for index, part in enumerate(parts):
+            insert_new_states(self.earlier[half], seen, half, part.successors, self._orbits[index], self.offsets, fresh)
+        size = int(fresh.size[0])
+        self.next_level[half].append(fresh.row[:size])
+        self.origins[half].append(fresh.origin[:size])
+        if fresh.returns[0]:
+            self.returns = True
+        added.append((size, int(fresh.row[:size, 0].sum(dtype=np.int64))))
 
     def _count_transitions(self, worker: ThreadBuffers) -> int:
         """Return how many transitions of the unreduced state space a worker's successors represent."""

@@ -1,4 +1,4 @@
-"""The base class of all explicit-state searches: buffers, threads, first violations, and computing missing local steps.
+"""The base class of all explicit-state searches: buffers, first violations, and computing missing local steps.
 
 A `row` is a state vector (see `state_vectors`), and an *action* is a transition's number (see `successors`). Kernels
 (compiled functions) expand states from cached *local steps*, the reactions of single processes. If a step is not
@@ -8,7 +8,6 @@ cached, the search calls the Python model and expands the state again. A *scenar
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any, NamedTuple, Self
 
@@ -26,14 +25,12 @@ from .protocol_tables import OPTIONAL
 from .state_space import StateSpace
 from .state_vectors import FirstViolations, Scratch, Successors
 from .successors import MAX_ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_states
-from .tables import CRASHED_ID, MAX_LOAD, Array, StateStore, new_hash_index, reserve
-from .visited import rehash_states
+from .tables import CRASHED_ID, Array, StateStore, reserve
+from .visited import new_index, rehash_states
 
 BLOCK_SIZE = 8192
 """The number of states expanded before the search checks its limits and computes missing local steps."""
 PROPERTY_BITS = 31
-MIN_PARALLEL_STATES = 256
-"""With fewer states than this, a second thread costs more than it saves."""
 MAX_IN_TRANSIT = 500
 """The most packets that one state may have in transit."""
 
@@ -45,31 +42,6 @@ class ThreadBuffers(NamedTuple):
     found: FirstViolations
     scratch: Scratch
     successors: Successors
-
-
-class ThreadPair:
-    """This thread and one more, which starts when it is first needed and lives until `close`."""
-
-    def __init__(self, is_second_processor_busy: Callable[[], bool]) -> None:
-        self._is_busy = is_second_processor_busy
-        self._pool: ThreadPoolExecutor | None = None
-
-    def run_both(self, task: Callable[[int], None], states: int) -> None:
-        """Call `task(0)` and `task(1)`, in parallel if `states` is large enough and a second processor is free."""
-        if states < MIN_PARALLEL_STATES or self._is_busy():
-            task(0)
-            task(1)
-            return
-        self._pool = self._pool or ThreadPoolExecutor(1)
-        second = self._pool.submit(task, 1)
-        task(0)
-        second.result()
-
-    def close(self) -> None:
-        """Wait for the second thread and end it, so that the process can fork. `run_both` starts it again."""
-        if self._pool is not None:
-            self._pool.shutdown()
-            self._pool = None
 
 
 class Lasso(NamedTuple):
@@ -240,7 +212,7 @@ class Search:
         if length - self.space.system.head > MAX_IN_TRANSIT:
             hint = "does a step transmit without end? Bound what it repeats"
             raise ModelError(f"{name}: more than {MAX_IN_TRANSIT} packets in transit: {hint}")
-        length += 8
+        length = max(length + 8, len(self.initial))
         self.space.max_packets = length - self.space.system.head
         self.initial = pad_states(self.initial, length)
         for worker in self.workers:
@@ -251,7 +223,7 @@ class Search:
         """Return an empty store for `expected` states, plus `spare` entries that take no memory until written."""
         parents, actions = np.zeros(expected + spare, np.int32), np.zeros(expected + spare, np.int32)
         rows = np.zeros((expected + spare, len(self.initial)), np.int32)
-        return StateStore(rows, parents, actions, new_hash_index(expected, np.uint64), np.zeros(1, np.int64))
+        return StateStore(rows, parents, actions, new_index(expected), np.zeros(1, np.int64))
 
     def new_initial_store(self) -> StateStore:
         """Return a store that holds the initial state."""
@@ -260,16 +232,6 @@ class Search:
         rows.parent[0] = rows.action[0] = -1
         rows.size[0] = 1
         rehash_states(rows.table, rows, self.space.system.head)
-        return rows
-
-    def reserve_store(self, rows: StateStore, extra: int) -> StateStore:
-        """Return the store with capacity for `extra` more states."""
-        reserve(rows, extra)
-        needed = int(rows.size[0]) + extra
-        if needed > len(rows.table) * MAX_LOAD:
-            table: Array = new_hash_index(needed, np.uint64)
-            rehash_states(table, rows, self.space.system.head)
-            rows = rows._replace(table=table)
         return rows
 
     def replay_actions(self, actions: list[int]) -> tuple[Schedule, Array, Array]:

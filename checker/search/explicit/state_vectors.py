@@ -86,6 +86,13 @@ def record_bits(found, bits, row, action):
 
 
 @kernel
+def mark_reached(reached, number):
+    """Mark a local state or packet as reached. A needless write would take the cache line from the other threads."""
+    if reached[number] == 0:
+        reached[number] = 1
+
+
+@kernel
 def add_successor(successors, hash, parent, action):
     """Commit the state vector that was written at index `size` as a successor."""
     new = successors.size[0]
@@ -153,7 +160,7 @@ def transmit(row, step, system, packets, steps, local_packets, missing):
     for item in range(steps.first[step], steps.first[step] + steps.length[step]):
         packet = local_packets.items[item]
         change += hash_item(system.head, packet)
-        packets.reached[packet] = 1
+        mark_reached(packets.reached, packet)
         if not insert_packet(row, system.head, system.queued, packets.channel, packet):
             missing.length[0] = max(missing.length[0], len(row) + steps.length[step])
     return change
@@ -164,7 +171,7 @@ def apply_step(row, process, step, system, locals, packets, steps, local_packets
     """Apply a local step of `process` to the state vector; return the change of its hash."""
     change = hash_item(process, steps.next[step]) - hash_item(process, row[process])
     row[process] = steps.next[step]
-    locals.reached[steps.next[step]] = 1
+    mark_reached(locals.reached, steps.next[step])
     return change + transmit(row, step, system, packets, steps, local_packets, missing)
 
 

@@ -52,6 +52,7 @@ from .state_vectors import (
     hash_state,
     insert_packet,
     is_repeated,
+    mark_reached,
     record_bits,
     remove_packet,
     start_successor,
@@ -95,7 +96,7 @@ def add_receives(
             process = packets.to[packet]
             after = steps.next[step]
             new[process] = after
-            locals.reached[after] = 1
+            mark_reached(locals.reached, after)
             hash = base - hash_item(system.head, packet) - hash_item(process, row[process]) + hash_item(process, after)
             if steps.length[step] > 0:
                 hash += transmit(new, step, system, packets, steps, local_packets, missing)
@@ -165,7 +166,7 @@ def add_rendezvous(
                 continue
             for process in range(system.processes):
                 if new[process] != row[process]:
-                    locals.reached[new[process]] = 1
+                    mark_reached(locals.reached, new[process])
                     flags |= locals.flags[new[process]]
             action = place * MAX_ALTERNATIVES + alternative
             record_bits(found, flags, number, action)
@@ -207,7 +208,7 @@ def add_sends(
                     new[place] = row[place]
                 after = steps.next[step]
                 new[process] = after
-                locals.reached[after] = 1
+                mark_reached(locals.reached, after)
                 hash = base - hash_item(process, local) + hash_item(process, after)
                 if steps.length[step] > 0:
                     hash += transmit(new, step, system, packets, steps, local_packets, missing)
@@ -245,7 +246,7 @@ def add_others(
             new = start_successor(row, successors)
             for process in range(n):
                 new[process] = joint_steps.next[step, process]
-                locals.reached[new[process]] = 1
+                mark_reached(locals.reached, new[process])
             record_bits(found, joint_steps.flags[step], number, action)
             add_successor(successors, hash_state(new, system.head), number, action)
             alternative += 1
@@ -271,7 +272,7 @@ def add_others(
                     missing.length[0] = max(missing.length[0], len(row) + n)
             hash = base if first == end else hash_state(new, system.head)
             new[process] = steps.next[step]
-            locals.reached[new[process]] = 1
+            mark_reached(locals.reached, new[process])
             hash += hash_item(process, new[process]) - hash_item(process, row[process]) + use_fault(new, system, kind)
             record_bits(found, steps.flags[step], number, action + cut)
             add_successor(successors, hash, number, action + cut)

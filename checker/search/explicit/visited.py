@@ -1,7 +1,12 @@
-"""Kernels for the exact set of visited states, which stores each state vector (`row`) once.
+"""The exact set of visited states, which stores each state vector (`row`) once.
 
 A slot of the open-addressing hash index holds the high half of the state's hash and its number + 1. If the halves are
-equal, the vectors are compared in full, so two different states are never confused.
+equal, the vectors are compared in full, so two different states are never confused. The high half also gives the first
+slot to try, so the index grows without reading a state.
+
+Several threads insert a block of successors without locks. In `claim_slots` each owns a range of the index, its
+*shard*, and marks the first occurrence of each new state. `store_claimed` then numbers the marked successors in their
+order, as a single thread would.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -13,32 +18,99 @@ import numpy as np
 from precede.checker.support.native.kernels import flat, kernel, prefetch
 from .state_vectors import hash_state
 from .successors import expand_state
-from .tables import mix
+from .tables import MAX_LOAD, Array, StateStore, mix
 
-PREFETCH_GROUP = 64
-"""The number of successors whose hash slots are prefetched together before the first is inserted."""
+PREFETCH_DISTANCE = 12
+"""How many successors ahead a kernel starts to load what it will need."""
+DEFERRED = -1
+"""In `claims`: the search for this successor has left its shard. Other entries are 0, or a claimed slot + 1."""
+QUADRUPLE_BELOW = 1 << 28
+"""Stores with fewer bytes than this grow fourfold, and others twofold. The spare part takes no memory."""
+
+
+def new_index(capacity: int) -> Array:
+    """Return an empty hash index for `capacity` states."""
+    return np.zeros(64 + int(capacity / MAX_LOAD), np.uint64)
+
+
+def reserve_index(rows: StateStore, successors: int) -> StateStore:
+    """Return the store with an index that can take this many successors, of which most are usually not new."""
+    size, slots = int(rows.size[0]), len(rows.table)
+    if size + successors < slots and size + successors // 4 <= slots * MAX_LOAD:
+        return rows
+    table = new_index(2 * size + successors)
+    copy_index(table, rows.table)
+    return rows._replace(table=table)
+
+
+def reserve_rows(rows: StateStore, extra: int) -> StateStore:
+    """Return the store with capacity for `extra` more state vectors."""
+    size = int(rows.size[0])
+    if size + extra <= len(rows.row):
+        return rows
+    capacity = size * (4 if rows.row.nbytes < QUADRUPLE_BELOW else 2) + extra
+    return StateStore._make((*(_move(array, size, (capacity, *array.shape[1:])) for array in rows[:3]), *rows[3:]))
+
+
+def widen_rows(rows: StateStore, length: int) -> StateStore:
+    """Return the store with its state vectors padded to `length`."""
+    return rows._replace(row=_move(rows.row, int(rows.size[0]), (len(rows.row), length)))
+
+
+def _move(array: Array, size: int, shape: tuple[int, ...]) -> Array:
+    """Return a new array of this shape that begins with the first `size` entries of `array`."""
+    moved = np.zeros(shape, array.dtype)
+    moved[(slice(size), *map(slice, array.shape[1:]))] = array[:size]
+    return moved
+
+
+@kernel
+def first_slot(table, hash):
+    """Return the first slot to try for a hash, or for an entry of an index. The top bit plays no part."""
+    return np.int64((((hash >> np.uint64(32)) & np.uint64(0x7FFFFFFF)) * np.uint64(len(table))) >> np.uint64(31))
+
+
+@kernel
+def number_at(entry, hash):
+    """Return the number of the state in an entry of the index if the high half of its hash matches; else -1."""
+    return np.int64(entry & np.uint64(0xFFFFFFFF)) * np.int64((entry ^ hash) >> np.uint64(32) == np.uint64(0)) - 1
+
+
+@kernel
+def make_entry(hash, number):
+    """Return the entry of the index for the state with this hash and number."""
+    return (hash & np.uint64(0xFFFFFFFF00000000)) | np.uint64(number + 1)
+
+
+@kernel
+def are_equal(one, other):
+    """Return whether two state vectors are equal."""
+    for index in range(len(one)):  # noqa: SIM110 - kernels have no generators
+        if one[index] != other[index]:
+            return False
+    return True
+
+
+@kernel
+def find_state_slot(rows, row, hash):
+    """Return the slot of the index that holds a state vector, or the free slot where it belongs."""
+    slot = first_slot(rows.table, hash)
+    while rows.table[slot] != np.uint64(0):
+        number = number_at(rows.table[slot], hash)
+        if number >= 0 and are_equal(rows.row[number], row):
+            break
+        slot = slot + 1 if slot + 1 < len(rows.table) else 0
+    return slot
 
 
 @kernel
 def insert_state(rows, row, hash, parent, action):
     """Add a state vector unless it is stored already; return whether it is new. `rows` must have capacity."""
-    mask = np.uint64(len(rows.table) - 1)
-    tag = hash & np.uint64(0xFFFFFFFF00000000)
-    slot = hash & mask
-    while rows.table[slot] != np.uint64(0):
-        entry = rows.table[slot]
-        if entry & np.uint64(0xFFFFFFFF00000000) == tag:
-            old = rows.row[np.int64(entry & np.uint64(0xFFFFFFFF)) - 1]
-            same = True
-            for index in range(len(row)):
-                if old[index] != row[index]:
-                    same = False
-                    break
-            if same:
-                return False
-        slot = (slot + np.uint64(1)) & mask
+    slot = find_state_slot(rows, row, hash)
+    if rows.table[slot] != np.uint64(0):
+        return False
     new = rows.size[0]
-    rows.table[slot] = tag | np.uint64(new + 1)
+    rows.table[slot] = make_entry(hash, new)
     for index in range(len(row)):
         rows.row[new, index] = row[index]
     rows.parent[new] = parent
@@ -50,32 +122,31 @@ def insert_state(rows, row, hash, parent, action):
 @kernel
 def find_state(rows, row, hash):
     """Return the number of a state vector in the store; -1 if it is absent."""
-    mask = np.uint64(len(rows.table) - 1)
-    tag = hash & np.uint64(0xFFFFFFFF00000000)
-    slot = hash & mask
-    while rows.table[slot] != np.uint64(0):
-        entry = rows.table[slot]
-        if entry & np.uint64(0xFFFFFFFF00000000) == tag:
-            number = np.int64(entry & np.uint64(0xFFFFFFFF)) - 1
-            same = True
-            for index in range(len(row)):
-                same = same and rows.row[number, index] == row[index]
-            if same:
-                return number
-        slot = (slot + np.uint64(1)) & mask
-    return -1
+    return number_at(rows.table[find_state_slot(rows, row, hash)], hash)
+
+
+@kernel
+def add_entry(table, entry):
+    """Put an entry into the first free slot for its hash."""
+    slot = first_slot(table, entry)
+    while table[slot] != np.uint64(0):
+        slot = slot + 1 if slot + 1 < len(table) else 0
+    table[slot] = entry
+
+
+@kernel
+def copy_index(table, old):
+    """Insert all entries of the index `old` into an empty one."""
+    for slot in range(len(old)):
+        if old[slot] != np.uint64(0):
+            add_entry(table, old[slot])
 
 
 @kernel
 def rehash_states(table, rows, head):
     """Insert all stored states into an empty hash index."""
-    mask = np.uint64(len(table) - 1)
     for number in range(rows.size[0]):
-        hash = mix(np.uint64(0), hash_state(rows.row[number], head))
-        slot = hash & mask
-        while table[slot] != np.uint64(0):
-            slot = (slot + np.uint64(1)) & mask
-        table[slot] = (hash & np.uint64(0xFFFFFFFF00000000)) | np.uint64(number + 1)
+        add_entry(table, make_entry(mix(np.uint64(0), hash_state(rows.row[number], head)), number))
 
 
 @kernel
@@ -85,27 +156,81 @@ def half_of(row, head):
 
 
 @kernel
-def insert_half(rows, half, successors):
-    """Insert the successors whose hash has the top bit `half`; each of two threads fills one half of a level."""
-    mask = np.uint64(len(rows.table) - 1)
-    cells, width = flat(rows.row), rows.row.shape[1]
-    size = successors.size[0]
-    for begin in range(0, size, PREFETCH_GROUP):
-        end = min(begin + PREFETCH_GROUP, size)
-        for index in range(end, min(end + PREFETCH_GROUP, size)):
-            hash = successors.hash[index]
-            prefetch(rows.table, (hash & mask) * np.uint64(hash >> np.uint64(63) == np.uint64(half)))
-        for index in range(begin, end):  # multiplying by a Boolean avoids branches that cannot be predicted
-            hash = successors.hash[index]
-            entry = rows.table[(hash & mask) * np.uint64(hash >> np.uint64(63) == np.uint64(half))]
-            twin = np.int64(entry & np.uint64(0xFFFFFFFF)) * np.int64((entry ^ hash) >> np.uint64(32) == np.uint64(0))
-            prefetch(cells, max(twin - 1, 0) * width)
-            prefetch(cells, max(twin, 1) * width - 1)
-            prefetch(successors.row, index * np.int64(hash >> np.uint64(63) == np.uint64(half)))
-        for index in range(begin, end):
-            hash = successors.hash[index]
-            if hash >> np.uint64(63) == np.uint64(half):
-                insert_state(rows, successors.row[index], hash, successors.parent[index], successors.action[index])
+def claim_slots(rows, half, shard, shards, successors, starts, sizes, claims, counts, own):
+    """Claim a slot for each new state among the successors whose hash has the top bit `half` and falls into `shard`.
+
+    Part i has `sizes[i]` successors from `starts[i]` on; `counts[shard, i]` becomes its number of claims. Until
+    `store_claimed`, successor k stands in the index as state `rows.size[0]` + k. Returns how many successors were
+    `DEFERRED`. The extra shard `shards` takes those, when all others are done. `own` is scratch space.
+    """
+    table, size, hashes, width = rows.table, rows.size[0], successors.hash, rows.row.shape[1]
+    stored, fresh = flat(rows.row), flat(successors.row)
+    is_whole = shards == 1 or shard == shards
+    low = 0 if is_whole else len(table) * shard // shards
+    high = len(table) if is_whole else len(table) * (shard + 1) // shards
+    deferred = 0
+    for part in range(len(sizes)):
+        count = 0
+        for index in range(starts[part], starts[part] + sizes[part]):  # without branches that cannot be predicted
+            own[count] = index
+            if shard == shards:
+                count += np.int64(claims[index] == DEFERRED)
+            else:
+                is_inside = np.uint64(first_slot(table, hashes[index]) - low) < np.uint64(high - low)
+                count += np.int64(is_inside) & np.int64(hashes[index] >> np.uint64(63) == np.uint64(half))
+        claimed = 0
+        for place in range(count):
+            prefetch(table, first_slot(table, hashes[own[min(place + 2 * PREFETCH_DISTANCE, count - 1)]]))
+            soon = np.int64(own[min(place + PREFETCH_DISTANCE, count - 1)])
+            twin = max(number_at(table[first_slot(table, hashes[soon])], hashes[soon]), 0)
+            prefetch(stored, min(twin, size) * width)
+            prefetch(stored, min(twin, size) * width + width - 1)
+            prefetch(fresh, soon * width)
+            prefetch(fresh, soon * width + width - 1)
+            index = np.int64(own[place])
+            hash = hashes[index]
+            slot = first_slot(table, hash)
+            while slot < high and table[slot] != np.uint64(0):
+                number = number_at(table[slot], hash)
+                if number >= 0 and are_equal(
+                    rows.row[number] if number < size else successors.row[number - size], successors.row[index]
+                ):
+                    break
+                slot = 0 if is_whole and slot + 1 == high else slot + 1
+            if slot == high:
+                claims[index] = DEFERRED
+                deferred += 1
+            elif table[slot] == np.uint64(0):
+                table[slot] = make_entry(hash, size + index)
+                claims[index] = slot + 1
+                claimed += 1
+            elif shard == shards:
+                claims[index] = 0
+        counts[shard, part] = claimed
+    return deferred
+
+
+@kernel
+def store_claimed(rows, new, successors, starts, sizes, claims, own):
+    """Store the successors of these parts that have claimed a slot, as the states from number `new` on.
+
+    Clears their `claims`, and leaves `rows.size` as it is.
+    """
+    for part in range(len(sizes)):
+        count = 0
+        for index in range(starts[part], starts[part] + sizes[part]):
+            own[count] = index
+            count += np.int64(claims[index] != 0)
+        for place in range(count):
+            prefetch(rows.table, claims[own[min(place + PREFETCH_DISTANCE, count - 1)]] - 1)
+            index = np.int64(own[place])
+            rows.table[claims[index] - 1] = make_entry(successors.hash[index], new)
+            claims[index] = 0
+            for item in range(rows.row.shape[1]):
+                rows.row[new, item] = successors.row[index, item]
+            rows.parent[new] = successors.parent[index]
+            rows.action[new] = successors.action[index]
+            new += 1
 
 
 @kernel

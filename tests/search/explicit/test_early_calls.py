@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from precede import check
-from precede.checker.search.explicit import breadth_first, parallel_calls, search
+from precede.checker.search.explicit import blocks, breadth_first, parallel_calls, search
 from two_processors import allow_second_process
 
 PROBLEMS = {
@@ -28,7 +28,7 @@ def run_check(model: str) -> tuple[dict[str, object], str]:
 def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The thresholds are lowered so that even these small searches send several batches to the worker."""
     monkeypatch.setattr(search, "BLOCK_SIZE", 100)
-    monkeypatch.setattr(search, "MIN_PARALLEL_STATES", 10)
+    monkeypatch.setattr(blocks, "MIN_PARALLEL_STATES", 10)
     with monkeypatch.context() as patch:
         patch.setattr(breadth_first, "should_prefetch_calls", lambda *_: False)
         without_worker = run_check(model)

@@ -1,0 +1,152 @@
+"""Expands a block of states on all threads, for the searches that go level by level.
+
+A block is cut into *parts*, each with buffers of its own. The cuts depend only on the size of the block, and the parts
+are read in their order. So neither the number of threads nor their timing can change a result.
+"""
+
+from __future__ import annotations
+
+import mmap
+from collections.abc import Callable, Sequence
+from functools import partial
+from math import prod
+from typing import Any
+
+import numpy as np
+
+from precede.checker.support.thread_pool import Phase, ThreadPool
+from .enabled_actions import MissingSteps
+from .search import PROPERTY_BITS, Search, ThreadBuffers
+from .state_vectors import FirstViolations, Scratch, Successors
+from .successors import expand_states
+from .tables import Array
+
+PART_SIZE = 4096
+"""The most states in one part."""
+MIN_PARALLEL_STATES = 256
+"""With fewer states than this, a second thread costs more than it saves."""
+BLOCKS_PER_LEVEL = 8
+"""Blocks grow with their level, to keep all threads busy, up to these numbers of states and possible successors."""
+MAX_BLOCK_SIZE, MAX_BLOCK_SUCCESSORS = 1 << 16, 1 << 22
+PADDING = 128
+"""The bytes between arrays that different threads write, which keep them out of one cache line."""
+
+
+class BlockBuffers:
+    """The buffers of `count` parts with up to `rows` states each.
+
+    The successors of part i lie in the common `successors`, from index `starts[i]` on. `claims` is for `visited`.
+    """
+
+    def __init__(self, search: Search, count: int, rows: int) -> None:
+        space, n, width = search.space, search.space.processes, len(search.initial)
+        self.count, self.rows, self.fanout, self.width = count, rows, search.max_successors, width
+        capacity, pairs = rows * self.fanout, rows * space.max_missing_pairs(self.fanout)
+        self.starts = capacity * np.arange(count, dtype=np.int64)
+        vectors, hashes = _sparse_zeros((count, capacity, width)), _sparse_zeros((count, capacity), np.uint64)
+        parents, actions = _sparse_zeros((2, count, capacity))
+        columns = (array.reshape(-1, *array.shape[2:]) for array in (vectors, hashes, parents, actions))
+        self.successors = Successors._make((*columns, np.zeros(1, np.int64)))
+        self.claims = _sparse_zeros((2, count * capacity))
+        lists = [_sparse_zeros((count, *shape)) for shape in ((pairs, 2), (rows * n,), (rows * n,), (rows, n), (rows,))]
+        self._counters = np.zeros((count, 8 + PADDING // 8), np.int64)
+        self.parts: list[ThreadBuffers] = []
+        for part in range(count):
+            size, mask, length, *counts = self._counters[part, :8, None]
+            missing = [array for own, used in zip(lists, counts, strict=True) for array in (own[part], used)]
+            status, allowed = (np.zeros(space.max_packets + PADDING, kind) for kind in (np.int64, np.bool_))
+            buffers = ThreadBuffers(
+                MissingSteps._make([*missing, length]),
+                FirstViolations(mask, *np.zeros((2, PROPERTY_BITS), np.int64)),
+                Scratch(status, allowed),
+                Successors(vectors[part], hashes[part], parents[part], actions[part], size),
+            )
+            self.parts.append(buffers)
+
+    def clear(self, violated: int) -> None:
+        """Empty all parts. They will record no violation of the property bits `violated`."""
+        self._counters[:, :8] = 0
+        self._counters[:, 1] = violated
+
+    @property
+    def sizes(self) -> Array:
+        """The number of successors in each part."""
+        return self._counters[:, 0].copy()
+
+
+class BlockSearch(Search):
+    """A search that expands blocks of states on `threads`. State 2 i of a block is `even[i]`, and 2 i + 1 `odd[i]`."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.workers = (self.new_buffers(1),)
+        self.threads = ThreadPool(self.watch.limits.worker_count, self.space.caller.is_busy)
+        self.buffers = BlockBuffers(self, 2, 32)
+
+    def block_size(self, stored: int, level: int = 0) -> int:
+        """Return how many states of a level with `level` states to expand at once."""
+        size = min(level // BLOCKS_PER_LEVEL, MAX_BLOCK_SIZE, MAX_BLOCK_SUCCESSORS // self.max_successors)
+        if self.watch.limits.states is not None:
+            size = min(size, (self.watch.limits.states - stored) // self.max_successors)
+        return max(size, super().block_size(stored))
+
+    def expand_parts(self, even: Array, odd: Array, numbers: Array) -> list[ThreadBuffers]:
+        """Expand the states with these numbers, except those with missing local steps; return the parts."""
+        count = max(2, -(-len(numbers) // PART_SIZE))
+        rows, old = -(-len(numbers) // count), self.buffers
+        if old.count < count or old.rows < rows or old.fanout < self.max_successors or old.width != len(self.initial):
+            self.buffers = BlockBuffers(self, max(count, old.count), min(2 * rows, PART_SIZE))
+        self.buffers.clear(sum(self.violations))
+        parts, cuts = self.buffers.parts[:count], [len(numbers) * part // count for part in range(count + 1)]
+        tasks = [partial(self.expand_part, even, odd, numbers[cuts[i] : cuts[i + 1]], i) for i in range(count)]
+        self.run_phases([tasks], len(numbers))
+        return parts
+
+    def expand_part(self, even: Array, odd: Array, numbers: Array, part: int) -> None:
+        """Expand states into the buffers of one part. This runs on any thread."""
+        expand_states(even, odd, numbers, 0, len(numbers), *self.kernel_arguments(self.buffers.parts[part]))
+
+    def run_phases(self, phases: Sequence[Phase], states: int, meanwhile: Callable[[], object] = int) -> None:
+        """Run the tasks of a block with `states` states; see `ThreadPool.run`."""
+        threads = 1 + max(map(len, phases)) - (meanwhile is int)
+        self.threads.run(phases, threads if states >= MIN_PARALLEL_STATES else 1, meanwhile)
+
+    def store_and_complete(self, parts: list[ThreadBuffers], phases: Sequence[Phase], states: int) -> bool:
+        """Run the `phases` that store a block's successors, and meanwhile compute its missing local steps.
+
+        Returns False if interrupted. The phases may not read the state space.
+        """
+        lists = [part.missing for part in parts if part.missing.row_count[0]]
+        if len(parts) > 2 and len(lists) > 1:
+            lists = [concatenate_missing(lists)]
+        if not lists or any(missing.length[0] for missing in lists):  # longer state vectors replace the stores
+            self.run_phases(phases, states)
+            return all(map(self.compute_missing, lists))
+        done: list[bool] = []
+        self.run_phases(phases, states, lambda: done.extend(map(self.compute_missing, lists)))
+        return all(done)
+
+
+def list_waiting(parts: list[ThreadBuffers]) -> Array:
+    """Return the numbers of the states that were not expanded, because they need missing local steps."""
+    return np.concatenate([part.missing.rows[: part.missing.row_count[0]] for part in parts])
+
+
+def concatenate_missing(lists: list[MissingSteps]) -> MissingSteps:
+    """Return the missing local steps of several parts as one batch."""
+    fields: list[Array] = []
+    for field in range(0, len(MissingSteps._fields) - 1, 2):
+        items = np.concatenate([missing[field][: missing[field + 1][0]] for missing in lists])
+        fields += items, np.array([len(items)], np.int64)
+    return MissingSteps._make([*fields, np.max([missing.length for missing in lists], axis=0)])
+
+
+def _sparse_zeros(shape: tuple[int, ...], dtype: Any = np.int32) -> Array:
+    """Return zeros of which only the written pages take memory. NumPy would ask for huge pages."""
+    size = prod(shape) * np.dtype(dtype).itemsize
+    if size < 1 << 16:
+        return np.zeros(shape, dtype)
+    try:
+        return np.frombuffer(mmap.mmap(-1, size, access=mmap.ACCESS_COPY), dtype).reshape(shape)
+    except OSError:
+        raise MemoryError from None

@@ -1,0 +1,100 @@
+"""A pool of threads for tasks that run without the interpreter lock, such as kernels."""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from concurrent.futures import Future, ThreadPoolExecutor
+
+Phase = Sequence[Callable[[], object]]
+"""Tasks that may run in any order, and at the same time."""
+
+
+class _Schedule:
+    """The tasks that are left of some phases. A phase begins when all tasks of the one before have ended."""
+
+    def __init__(self, phases: Sequence[Phase]) -> None:
+        self._phases = deque(phases)
+        self._ready: deque[Callable[[], object]] = deque()
+        self._running = 0
+        self._changed = threading.Condition()
+
+    def work(self) -> None:
+        """Run tasks until all have been started. An error cancels the rest."""
+        try:
+            while task := self._take():
+                task()
+                with self._changed:
+                    self._running -= 1
+        finally:
+            self.cancel()
+
+    def _take(self) -> Callable[[], object] | None:
+        with self._changed:
+            while not self._ready:
+                if not self._phases:
+                    return None
+                if self._running:
+                    self._changed.wait()
+                else:
+                    self._ready.extend(self._phases.popleft())
+                    self._changed.notify_all()
+            self._running += 1
+            return self._ready.popleft()
+
+    def cancel(self) -> None:
+        """Drop the tasks that have not been started."""
+        with self._changed:
+            self._phases.clear()
+            self._ready.clear()
+            self._changed.notify_all()
+
+
+class ThreadPool:
+    """Up to `count` threads, the calling one included. They start when first needed, and live until `close`.
+
+    `busy` returns how many of the `count` processors are taken by something else at the moment.
+    """
+
+    def __init__(self, count: int, busy: Callable[[], int] = int) -> None:
+        self.count = count
+        self._busy = busy
+        self._executor: ThreadPoolExecutor | None = None
+
+    def run(self, phases: Sequence[Phase], threads: int, meanwhile: Callable[[], object] = int) -> None:
+        """Run the phases in order on at most `threads` threads. This thread calls `meanwhile`, and then joins them.
+
+        If a task or `meanwhile` raises, the error is passed on when the running tasks have ended.
+        """
+        schedule = _Schedule(phases)
+        helpers: list[Future[None]] = []
+        try:
+            try:
+                for _ in range(min(threads, self.count - self._busy()) - 1):
+                    helpers.append(self._start().submit(schedule.work))
+            except RuntimeError:  # the system allows no more threads
+                self.close()
+                self.count = 1
+            meanwhile()
+            schedule.work()
+        finally:
+            schedule.cancel()
+            errors = [error for helper in helpers if not helper.cancel() and (error := helper.exception())]
+        if errors:
+            raise errors[0]
+
+    def _start(self) -> ThreadPoolExecutor:
+        from concurrent.futures import ThreadPoolExecutor  # small checks need not wait for this import
+
+        self._executor = self._executor or ThreadPoolExecutor(self.count - 1, "precede-kernels")
+        return self._executor
+
+    def close(self) -> None:
+        """Let the other threads finish and end them, so that the process can fork. `run` starts them again."""
+        if self._executor is not None:
+            self._executor.shutdown()
+            self._executor = None
