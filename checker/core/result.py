@@ -238,6 +238,8 @@ class Result:
     """After a limit or Ctrl-C: the result for the largest smaller number of sends that was explored in full."""
     auto_stopped: str | None = None
     """With `--sends auto`: why no larger bound was completed."""
+    reduced: bool = False
+    """Whether `distinct_states`, `transitions` and `depth` are those of a search with partial-order reduction."""
 
     def __post_init__(self) -> None:
         if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
@@ -335,6 +337,7 @@ class Result:
             pairs=self.pairs,
             pasts=self.pasts,
             orbits=self.orbits,
+            reduced=self.reduced,
             symmetry=self.symmetry,
             omission_probability=self.omission_probability,
             seconds=round(self.seconds, 3),

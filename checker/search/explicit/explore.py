@@ -41,12 +41,17 @@ from .local_checks import DEADLOCK
 from .process_symmetry import SymmetrySearch
 from .property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .random_walks import RandomWalks
+from .reduced_search import ReducedSearch
 from .search import CycleFinder, Search, record_early_stop
 from .state_space import StateSpace, retry_with_forwarding
 from .tables import Array
 
 SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch, "random": RandomWalks}
-SEARCH_BY_STORAGE: dict[str, type[Search]] = {"fingerprints": HashCompactionSearch, "orbits": SymmetrySearch}
+SEARCH_BY_STORAGE: dict[str, type[Search]] = {
+    "fingerprints": HashCompactionSearch,
+    "orbits": SymmetrySearch,
+    "reduced": ReducedSearch,
+}
 OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
 MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
 ARRIVAL_UNKNOWN = (
@@ -74,7 +79,8 @@ def explore(
 
     `search` is bfs (gives shortest counterexamples), dfs or random (`walks` walks, chosen by `seed`). `keep` says what
     bfs stores: rows (whole state vectors), fingerprints (64-bit hashes) or orbits (one hash for all states that differ
-    only by a permutation of processes; `require_symmetric_problem` says when that is allowed).
+    only by a permutation of processes; `require_symmetric_problem` says when that is allowed). With "reduced" it
+    stores the rows of a partial-order reduction (see `allows_reduction`).
 
     Raises UsageError for options that do not apply, and ModelError or PropertyError if the model or a user's property
     fails. After a limit, Ctrl-C or lack of memory the result is incomplete and contains everything found so far.
@@ -100,7 +106,7 @@ def explore(
             run.run()
         exhaustive = run.complete
         finders = _select_cycle_finders(run, bits) if run.complete else {}
-        skipped = list(finders) if isinstance(run, HashCompactionSearch) and run.returns else []
+        skipped = list(finders) if isinstance(run, HashCompactionSearch | ReducedSearch) and run.returns else []
         watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
         lassos = {}
         try:
@@ -139,7 +145,8 @@ def explore(
             orbits=run.orbits,
             symmetry="assumed" if keep == "orbits" else None,
             omission_probability=run.omission,
-            shortest=search == "bfs",
+            shortest=search == "bfs" and keep != "reduced",
+            reduced=keep == "reduced",
             notes=compilation_notes() + (() if run.omission is None else (OMISSION_NOTE.format(run.omission),)),
             judged=event_counts,
             exhaustive=exhaustive,

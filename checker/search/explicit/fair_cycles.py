@@ -14,6 +14,7 @@ States are integer vectors (`row`) in two stores, the `halves`: state 2 i is ent
 
 from __future__ import annotations
 
+from collections import Counter
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -133,11 +134,11 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
     is_node[edges.source] = is_node[edges.target[inner]] = True
     nodes, node_of = np.flatnonzero(is_node), np.cumsum(is_node, dtype=np.int32) - 1
     sources, targets = node_of[edges.source], node_of[edges.target[inner]]
-    _, component = _find_strong_components(len(nodes), sources[inner], targets)
+    _, component = find_strong_components(len(nodes), sources[inner], targets)
     inside = np.zeros(len(edges.source), bool)
     inside[inner] = component[sources[inner]] == component[targets]
     representative = nodes[np.unique(component, return_index=True)[1]]
-    for chosen in _find_fair_components(component, sources, inside, edges.duty):
+    for chosen in find_fair_components(component, sources, inside, edges.duty):
         number = representative[chosen]
         row = halves[number & 1].row[number >> 1]
         if bit is None or len(search.monitor.global_monitor.find_violations(bit, row[None])):
@@ -145,7 +146,7 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
     return None
 
 
-def _find_strong_components(nodes: int, sources: Array, targets: Array) -> tuple[int, Array]:
+def find_strong_components(nodes: int, sources: Array, targets: Array) -> tuple[int, Array]:
     """Return the number of strongly connected components of a graph, and the component of each node."""
     from scipy.sparse import coo_array, csgraph  # few searches need it, and it takes longer to import than the engine
 
@@ -183,11 +184,11 @@ def new_edges(capacity: int) -> Edges:
     return Edges(source, target, action, duty, np.zeros(1, np.int64))
 
 
-def _find_fair_components(component: Array, sources: Array, inside: Array, duty: Array) -> list[int]:
+def find_fair_components(component: Array, sources: Array, inside: Array, duty: Array, losses: int = 0) -> list[int]:
     """Return the components with a cycle in which every obligation is taken, or disabled in some state.
 
     `component` has an entry for each node. The other arrays have one for each edge: its source node, whether it stays
-    inside its component, and its obligation.
+    inside its component, and its obligation. The receipts of `losses` packets are excused.
     """
     cyclic = np.unique(component[sources[inside]])
     if not len(cyclic):
@@ -200,8 +201,11 @@ def _find_fair_components(component: Array, sources: Array, inside: Array, duty:
     per, counts = np.unique(np.stack([component[enabled[:, 0]], enabled[:, 1]], axis=1), axis=0, return_counts=True)
     always = per[counts == sizes[per[:, 0]]] if len(per) else per
     done = {tuple(pair) for pair in np.stack([component[sources[inside & owed]], duty[inside & owed]], axis=1).tolist()}
-    unfair = {pair[0] for pair in always.tolist() if tuple(pair) not in done}
-    return [int(c) for c in cyclic.tolist() if c not in unfair]
+    neglected: Counter[int] = Counter()
+    for chosen, owed_duty in always.tolist():
+        if (chosen, owed_duty) not in done:
+            neglected[chosen] += 1 if owed_duty > 0 else losses + 1
+    return [int(c) for c in cyclic.tolist() if neglected[c] <= losses]
 
 
 def find_fair_cycle(
@@ -261,7 +265,7 @@ def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lass
     sources, targets = edges.source[inner], edges.target[inner]
     if not len(sources):
         return None
-    count, component = _find_strong_components(len(rows), sources, targets)
+    count, component = find_strong_components(len(rows), sources, targets)
     inside = inner & (component[edges.source] == component[edges.target])
     always_refused = np.full((count, refused.shape[1]), 255, np.uint8)
     np.bitwise_and.at(always_refused, component, refused)

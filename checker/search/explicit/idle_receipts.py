@@ -1,0 +1,158 @@
+"""Tests whether the idle receipts that a reduced search has absorbed are stable.
+
+An *idle* receipt leaves its local state unchanged, and transmits at most one packet, its *reply*. It is *stable* if the
+packet has an idle receipt with the same reply in each local state that the search's steps can lead to from there.
+Such a later state may never meet the packet in a run, so a failure of the model on it is not reported: it only makes
+the receipt unstable, and the next round of the search finds out.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import chain
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from precede.checker.core.identity import freeze
+from precede.checker.core.programs import ProgramError
+from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.native.kernels import kernel
+from .reduced_successors import ABSORBED, TAKEN, UNSTABLE
+from .state_space import StateSpace
+from .tables import CRASHED_ID, Array, find_slot, pair_key
+
+if TYPE_CHECKING:
+    from .reduced_search import ReducedSearch
+
+NOT_COMPUTED = -9
+NOT_IDLE = -1
+Receipts = dict[int, set[int]]
+"""For each local state, a set of idle receipts, each as (packet << 32) + reply; the reply 0 means none."""
+
+
+def find_receipts(space: StateSpace, locals_: Array, packets: Array) -> Array:
+    """Return the first step by which each local state receives its packet; a negative number if it waits.
+
+    A receipt that is not computed yet gives NOT_COMPUTED.
+    """
+    steps = np.full(len(packets), NOT_COMPUTED, np.int64)
+    look_up_pairs(locals_.astype(np.int64), packets.astype(np.int64), space.known_steps, steps)
+    return steps
+
+
+@kernel
+def look_up_pairs(locals, packets, known_steps, steps):  # type: ignore[no-untyped-def]
+    """Write the known receipts of (local state, packet) pairs into `steps`."""
+    for index in range(len(steps)):
+        place = find_slot(known_steps.keys, pair_key(locals[index], packets[index]))
+        if known_steps.keys[place] != np.uint64(0):
+            steps[index] = known_steps.values[place]
+
+
+def mark_unstable_receipts(search: ReducedSearch) -> bool:
+    """Mark the unstable receipts in `search.uses`, and return whether the finished round has absorbed one.
+
+    The result means nothing if the search has been interrupted meanwhile.
+    """
+    space, uses = search.space, search.uses
+    taken, absorbed = np.flatnonzero(uses.how & TAKEN), np.flatnonzero(uses.how & ABSORBED)
+    if not len(absorbed):
+        return False
+    later: dict[int, set[int]] = defaultdict(set)
+    earlier: dict[int, set[int]] = defaultdict(set)
+    for before, after in zip(uses.local[taken].tolist(), space.steps.next[taken].tolist(), strict=True):
+        later[before].add(after)
+        earlier[after].add(before)
+    receipts = (uses.packet[absorbed].astype(np.int64) << 32) + _find_replies(search, uses.local[absorbed], absorbed)
+    stable = _group(uses.local[absorbed], receipts)
+    tested = defaultdict(set, {local: set(own) for local, own in stable.items()})
+    unstable: Receipts = defaultdict(set)
+    while stable and not search.watch.is_interrupted():
+        wanted: Receipts = defaultdict(set)
+        for before, own in stable.items():
+            for after in later[before]:
+                wanted[after] |= own - tested[after]
+                tested[after] |= own
+        locals_, receipts = _flatten(wanted)
+        is_idle = _compute_replies(search, locals_, receipts >> 32) == receipts & 0xFFFFFFFF
+        stable = _group(locals_[is_idle], receipts[is_idle])
+        for local, own in _group(locals_[~is_idle], receipts[~is_idle]).items():
+            unstable[local] |= own
+    pending = list(unstable)
+    while pending:
+        after = pending.pop()
+        for before in earlier[after]:
+            if new := unstable[after] & tested[before] - unstable[before]:
+                unstable[before] |= new
+                pending.append(before)
+    locals_, receipts = _flatten(unstable)
+    steps = find_receipts(space, locals_, receipts >> 32)
+    search.reserve_uses()
+    is_assumed = (steps >= 0) & (_find_replies(search, locals_, steps) == receipts & 0xFFFFFFFF)
+    uses.how[steps[is_assumed]] |= UNSTABLE
+    return bool(np.any(uses.how[absorbed] & UNSTABLE))
+
+
+def _group(locals_: Array, receipts: Array) -> Receipts:
+    grouped: Receipts = defaultdict(set)
+    for local, receipt in zip(locals_.tolist(), receipts.tolist(), strict=True):
+        grouped[local].add(receipt)
+    return grouped
+
+
+def _flatten(grouped: Receipts) -> tuple[Array, Array]:
+    locals_ = np.repeat(np.fromiter(grouped, np.int64), np.fromiter(map(len, grouped.values()), np.int64))
+    return locals_, np.fromiter(chain.from_iterable(map(sorted, grouped.values())), np.int64)
+
+
+def _find_replies(search: ReducedSearch, locals_: Array, steps: Array) -> Array:
+    """Return the reply of each step that is an idle receipt of its local state, and NOT_IDLE for the others."""
+    table, known = search.space.steps, np.maximum(steps, 0)
+    is_idle = (steps >= 0) & (table.next[known] == locals_) & (table.alternative[known] < 0)
+    is_idle &= (table.length[known] <= 1) & (table.flags[known] & search.rules.bits == 0)
+    replies = np.where(is_idle, 0, NOT_IDLE)
+    has_reply = is_idle & (table.length[known] == 1)
+    replies[has_reply] = search.space.local_packets.items[table.first[known[has_reply]]]
+    return replies
+
+
+def _compute_replies(search: ReducedSearch, locals_: Array, packets: Array) -> Array:
+    """Like `_find_replies`, for receipts that may not be computed yet. A crashed process counts as idle."""
+    space = search.space
+    models = space.locals.model[locals_]
+    new = np.flatnonzero((find_receipts(space, locals_, packets) == NOT_COMPUTED) & (models != CRASHED_ID))
+    calls = list(zip(models[new].tolist(), space.packets.copy[packets[new]].tolist(), strict=True))
+    executed = _list_marks(space)
+    is_harmless = {
+        call: not search.watch.is_interrupted() and _is_harmless(space, *call, executed) for call in sorted(set(calls))
+    }
+    new = new[np.array([is_harmless[call] for call in calls], bool)]
+    if len(new):
+        missing = space.new_missing(len(new), 1)
+        missing.pairs[: len(new)], missing.pair_count[0] = np.stack([locals_[new], packets[new]], axis=1), len(new)
+        if not search.compute_missing(missing):
+            return np.full(len(locals_), NOT_IDLE)
+    return np.where(models == CRASHED_ID, 0, _find_replies(search, locals_, find_receipts(space, locals_, packets)))
+
+
+def _list_marks(space: StateSpace) -> set[int]:
+    return {place for marks in space.calls.marks for place, mark in enumerate(marks) if mark}
+
+
+def _is_harmless(space: StateSpace, model: int, copy: int, executed: set[int]) -> bool:
+    """Return whether a model state takes a packet without a change, a failure, or a label outside `executed`."""
+    with space.calls.marks_apart():
+        try:
+            steps = space.run_model_receive(model, copy)
+        except ImpureModel:
+            raise
+        except ModelError:
+            return False
+        except ProgramError as error:
+            if error.inputs:
+                error.inputs.unlink()
+            return False
+        if len(steps) != 1 or steps[0].delivered or len(steps[0].packets) > 1 or not _list_marks(space) <= executed:
+            return False
+    return bool(freeze(steps[0].state) == freeze(space.model.states[model]))

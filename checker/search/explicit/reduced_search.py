@@ -1,0 +1,206 @@
+"""Partial-order reduction: a search that takes idle receipts at once, and defers losses and duplicates.
+
+An *idle* receipt, such as that of a repeated acknowledgement, leaves its process unchanged. If it is *stable*, that is
+idle in all later states of the process too, it commutes with every other step, so one place in the run suffices. The
+search assumes stability, and `idle_receipts` tests it afterwards; if the test fails, another *round* of the search
+treats those receipts as ordinary steps. Every stored state is reachable. docs/internals/reduction.md has the argument.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import is_global
+from precede.checker.core.result import Schedule
+from precede.checker.support.stop_reason import Stopped
+from precede.models import Model
+from .idle_receipts import find_receipts, mark_unstable_receipts
+from .local_checks import DEADLOCK
+from .property_monitors import Properties
+from .reduced_cycles import has_fair_component, may_have_cycle
+from .reduced_successors import (
+    ABSORBED,
+    NO_EDGES,
+    UNDELIVERED_EDGES,
+    UNSTABLE,
+    ReducedStates,
+    ReductionRules,
+    StepEdges,
+    StepUses,
+    expand_reduced,
+    intern_state,
+)
+from .search import PROPERTY_BITS, Search, ViolationSite, split_bits
+from .state_vectors import FirstViolations, Scratch
+from .successors import MAX_ALTERNATIVES
+from .tables import Array, new_hash_index, reserve, reserve_hashed
+
+MAX_ROUNDS = 6
+"""After this many rounds with unstable receipts, no receipt is absorbed."""
+TRIAL_STATES = 30_000
+"""The search gives up if it has reduced nothing among this many states: the full search is then faster."""
+NOTHING_REDUCED = Stopped("nothing can be reduced")
+
+
+def allows_reduction(calls: ModelCalls, bounds: Bounds, properties: Properties) -> bool:
+    """Return whether the reduction preserves these properties, and the problem has steps that it may save."""
+    if calls.channel_rule == "rendezvous" or bounds.cuts_sends or type(calls.model).joint is not Model.joint:
+        return False
+    return not any(map(is_global, properties)) and (any(bounds.faults) or not calls.model.direct)
+
+
+class ReducedSearch(Search):
+    """A breadth-first search of the reduced state graph, on one thread. It does not apply to scenarios.
+
+    `returns` says that a fair cycle with an undelivered message is not ruled out. `watched` is a process whose receipts
+    are never absorbed, or -1; `recorded` says which transitions are kept in `edges`.
+    """
+
+    returns = False
+    watched = -1
+    recorded = NO_EDGES
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self.workers = (self.new_buffers(1),)
+        self.uses = StepUses(np.zeros(0, np.uint8), np.zeros(0, np.int32), np.zeros(0, np.int32), np.zeros(1, np.int64))
+        self._paths: dict[int, tuple[list[int], int, Array]] = {}
+        system = self.space.system
+        self.max_replies = 0 if system.queued or system.crashes else 1
+        for _ in range(MAX_ROUNDS):
+            if not self._search_round():
+                if self.rules.is_endless[0]:
+                    self.max_replies = 0
+                    continue
+                return
+            if not mark_unstable_receipts(self):
+                break
+        else:
+            self.max_replies = -1
+            if not self._search_round():
+                return
+        if self.watch.is_interrupted():  # the test of stability may be unfinished
+            return
+        if DEADLOCK in self.wanted and DEADLOCK not in self.violations and may_have_cycle(self.space, self.uses):
+            self.recorded = self.recorded or UNDELIVERED_EDGES
+            if not self._search_round():
+                return
+            self.returns = has_fair_component(self.space, self.uses, self.edges, self.states)
+        self.complete = True
+
+    def _search_round(self) -> bool:
+        """Search the reduced graph from its initial state; return whether all its states were expanded."""
+        counters = np.zeros(1, np.int64), np.zeros(1, np.int64)
+        bits = sum(self.wanted) & ~DEADLOCK
+        self.rules = ReductionRules(self.max_replies, self.watched, bits, self.recorded, *counters)
+        self.uses.how[:] &= UNSTABLE
+        self.edges = StepEdges(*(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64))
+        self.stored = ReducedStates(
+            self.initial[None].copy(), np.zeros(1, np.int32), np.zeros(1, np.int32), np.zeros(1, np.uint64),
+            new_hash_index(1), np.zeros(1, np.int64),
+        )  # fmt: skip
+        intern_state(self.stored, -1, -1)
+        self.states, self.depth, position, level_end = 1, 0, 0, 1
+        while position < self.stored.size[0]:
+            if position == level_end:
+                self.depth, level_end = self.depth + 1, int(self.stored.size[0])
+            end = min(position + self.block_size(self.states), level_end)
+            if not self._expand_block(np.arange(position, end, dtype=np.int32)) or self.is_decided:
+                return False
+            if self.watch.must_stop(self.states, self.transitions, self.states - end, self.depth):
+                return False
+            if position < TRIAL_STATES <= end and not self.recorded and not self._has_reduced():
+                self.watch.reason = NOTHING_REDUCED
+                return False
+            position = end
+        return True
+
+    def _has_reduced(self) -> bool:
+        system = self.space.system
+        return bool((not system.queued and system.losses + system.duplicates) or np.any(self.uses.how & ABSORBED))
+
+    def _expand_block(self, waiting: Array) -> bool:
+        """Expand these states, and compute the local steps that they need. Return False if that was stopped."""
+        space = self.space
+        while len(waiting):
+            most = self.max_successors + space.max_packets * space.model.max_alternatives
+            self.stored = reserve_hashed(self.stored, len(waiting) * most + 1)
+            reserve(self.edges, len(waiting) * most if self.recorded else 0)
+            self.reserve_uses()
+            missing = space.new_missing(len(waiting) + 16, most)
+            found = FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS)))
+            expand_reduced(
+                waiting, self.stored, self.edges, self.uses, self.rules, np.zeros((most, 5), np.int64), space.pasts,
+                space.locals, space.packets, space.steps, space.known_steps, space.send_steps, space.local_packets,
+                space.system, missing, found,
+                Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_)),
+            )  # fmt: skip
+            self.states, self.transitions = int(self.stored.size[0]), int(self.rules.transitions[0])
+            self._collect_paths(found)
+            waiting = missing.rows[: missing.row_count[0]]
+            if self.rules.is_endless[0] or (len(waiting) and not self.compute_missing(missing)):
+                return False
+        return True
+
+    def reserve_uses(self) -> None:
+        """Give `uses` an entry for each local step."""
+        self.uses.size[0] = self.space.steps.size[0]
+        reserve(self.uses, 1)
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit."""
+        super().widen(length)
+        rows = np.zeros((len(self.stored.row), len(self.initial)), np.int32)
+        rows[: self.states, : self.stored.row.shape[1]] = self.stored.row[: self.states]
+        self.stored = self.stored._replace(row=rows)
+
+    def _collect_paths(self, found: FirstViolations) -> None:
+        """Keep the path to each new violation, with the steps that this round absorbs."""
+        for bit in split_bits(int(found.mask[0]) & sum(self.wanted) & ~sum(self.violations)):
+            number, last = (int(column[bit.bit_length() - 1]) for column in (found.row, found.action))
+            actions = []
+            while number > 0:
+                actions.append(int(self.stored.action[number]))
+                number = int(self.stored.parent[number])
+            self._paths[bit] = actions[::-1], last, np.flatnonzero(self.uses.how & ABSORBED)
+            self.violations[bit] = ViolationSite(len(actions), -bit, last)
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, with its absorbed receipts and deferred faults, and its last two states."""
+        if hit.row == 0:  # the initial state
+            return self.replay_actions([])
+        path, last, absorbed = self._paths[-hit.row]
+        system, row, actions = self.space.system, self.initial, []
+        first = system.processes * (system.width + 3) + 1
+
+        def take(place: int, alternative: int = 0) -> None:
+            nonlocal row
+            actions.append(place * MAX_ALTERNATIVES + alternative)
+            row = self.successor(row, actions[-1])
+
+        def take_reduced(action: int) -> None:
+            place, alternative = divmod(action, MAX_ALTERNATIVES)
+            if not system.queued and place > first and (place - first) % 3 == 1:
+                take(place)
+                place -= 1
+            take(place, alternative)
+
+        def list_receipts() -> list[tuple[int, int]]:
+            """Return the place and the first local step of each enabled receipt."""
+            places = sorted({action // MAX_ALTERNATIVES for action, _ in self.successors(row)})
+            places = [place for place in places if place >= first and (place - first) % 3 == 0]
+            packets = row[system.head + (np.array(places, np.int64) - first) // 3]
+            steps = find_receipts(self.space, row[self.space.packets.to[packets]], packets)
+            return list(zip(places, steps.tolist(), strict=True))
+
+        for action in path:
+            take_reduced(action)
+            while idle := [place for place, step in list_receipts() if step in absorbed]:
+                take(idle[0])
+        if last >= 0:
+            take_reduced(last)
+        while hit.row == -DEADLOCK and (receipts := list_receipts()):
+            take(receipts[0][0] + 2)
+        return self.replay_actions(actions)
