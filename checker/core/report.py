@@ -31,6 +31,7 @@ SELF_TEXT = {
     "network": "self-addressed messages through the network",
     "at-send": "self-addressed messages delivered at the send",
 }
+REDUCED_SUFFIX = ", with partial-order reduction"
 PLURALS = {"multicast to a group": "multicasts to groups"}
 FAULT_PLURALS = {"loss": "losses", "crash": "crashes"}
 FAULT_TEXT = ("duplicate", "loss", "crash", "restart")
@@ -302,7 +303,7 @@ def coverage_lines(result: Result) -> list[Text]:
     elif result.distinct_states is None:
         counts = [(result.local_states, "distinct process state"), (result.packets, "distinct packet")]
     covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
-    lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s")]
+    lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s{REDUCED_SUFFIX * result.reduced}")]
     if unused := [count.label for count in result.labels or () if not count.fired]:
         so_far = "" if result.complete else " so far"
         lines.append(Text(f"steps of the model never executed{so_far}: {', '.join(unused)}"))
@@ -313,9 +314,10 @@ def count_lines(result: Result) -> list[Text]:
     """Format a table of the search statistics: states, transitions, time and memory."""
     past = "causal past" if result.pasts in (None, "full") else f"{result.pasts} causal past"
     orbit_count = ((result.orbits, "states kept, one for all that differ only by a renaming of processes"),)
+    meaning = " for which they stand" if result.orbits else REDUCED_SUFFIX * result.reduced
     states = (
         *(orbit_count if result.orbits is not None else ()),
-        (result.distinct_states, "distinct global states" + (" for which they stand" if result.orbits else "")),
+        (result.distinct_states, f"distinct global states{meaning}"),
         (result.transitions, "transitions between them" if result.distinct_states is not None else "steps taken"),
         (result.depth, "steps to the farthest state"),
     )

@@ -15,7 +15,7 @@ from math import log
 
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
+from precede.checker.core.problem import AUTO_SEARCH, Problem
 from precede.checker.core.properties import is_global, property_name
 from precede.checker.core.result import Detail, Result
 from precede.checker.support.clock import search_time
@@ -30,6 +30,7 @@ from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
 from .outcome import CheckOutcome
 from .program_search import search_program
+from .reduction import REDUCED_SEARCH, SHORTENING_STATES, merge_violations, search_states, without_violated
 from .series import OnProgress, SearchSeries, SmallSearch
 from .vacuity_checks import add_sending_report, downgrade_unfinished_scenario
 
@@ -45,8 +46,6 @@ SHORT_SEARCH_STATES = 50_000
 """For a larger problem: the number of global states to search for short counterexamples before choosing an engine."""
 TRIAL_STATES = 5_000
 """The engines are compared at the smallest number of sends that yields this many global states."""
-SHORTENING_STATES = 5_000_000
-"""After that choice: the number of global states to search for a shorter counterexample than histories found."""
 MANY_RUNS_WARNING = (
     "faults, acknowledgements and relays multiply a program's runs, so this may take long and need much memory; fewer "
     "--sends or --merge-states make it faster"
@@ -96,7 +95,8 @@ def build_series(
     """Return the empty series of small searches of a problem. Each will be made by `check`."""
 
     def run(sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> CheckOutcome:
-        bounds, search = replace(problem.bounds, sends=sends), replace(problem.search, engine=engine)
+        bounds = replace(problem.bounds, sends=sends)
+        search = REDUCED_SEARCH if engine == "reduced" else replace(problem.search, engine=engine)
         calls = ModelCalls(problem.calls.loaded, bounds)
         return check(replace(problem, calls=calls, bounds=bounds, search=search, limits=limits), on_progress, series)
 
@@ -153,11 +153,11 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series:
     if search.engine == "histories":
         return engines.run_histories(problem, MAX_SHORTENING_STATES)
     if search.engine == "states" or not _allows_histories(problem):
-        return engines.run_states(problem)
+        return engines.with_totals(search_states(problem, engines.run_states))
     if _is_simple_problem(problem):
         return engines.with_totals(_run_histories_then_states(problem, engines, MAX_SHORTENING_STATES))
     if search.symmetry or problem.calls.program:
-        return engines.run_states(problem)
+        return engines.with_totals(search_states(problem, engines.run_states))
     return engines.with_totals(_run_states_then_faster_engine(problem, engines))
 
 
@@ -265,19 +265,16 @@ def _is_simple_problem(problem: Problem) -> bool:
 def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> Result:
     """Search the first global states. If many more remain, give the undecided properties to the faster engine."""
     if problem.scenario is None and _is_small_problem(problem, engines):
-        return engines.run_states(problem)
+        return search_states(problem, engines.run_states)
     max_states = INITIAL_SEARCH_STATES if problem.scenario else SHORT_SEARCH_STATES
     first = engines.run_states(problem, max_states)
     if first.stop_reason is not StopReason.STATE_LIMIT:
         return first
-    # Minimality is checked again, since its result also counts all states and packets that violate it
-    found = {p.name for p in first.properties if p.verdict == "violated" and p.name != "Minimality"}
-    rest = replace(problem, properties=tuple(p for p in problem.properties if property_name(p) not in found))
+    rest = without_violated(problem, first)
     is_plain = not needs_transmissions(rest.calls, rest.bounds)
     if _allows_histories(rest) and (is_plain or _is_histories_faster(rest, engines)):
-        return _merge_violations(first, _run_histories_then_states(rest, engines, SHORTENING_STATES))
-    problem.calls.forget_marks()
-    return _merge_violations(first, engines.run_states(problem))
+        return merge_violations(first, _run_histories_then_states(rest, engines, SHORTENING_STATES))
+    return search_states(problem, engines.run_states, first)
 
 
 def _is_small_problem(problem: Problem, engines: _EngineRunner) -> bool:
@@ -325,37 +322,30 @@ def _run_histories_then_states(problem: Problem, engines: _EngineRunner, shorter
         result = engines.run_histories(problem, shorter_within)
     except UnconfirmedCallError:
         calls.forget_marks()
-        states = engines.run_states(problem)
+        states = search_states(problem, engines.run_states)
         return replace(states, notes=(*states.notes, CALLED_IN_NO_RUN))
     undecided = [p.name for p in result.properties if p.verdict == "incomplete" and not p.empty]
     if result.stop_reason not in (None, StopReason.UNBOUNDED_HISTORY) or not undecided:
         return result
     calls.forget_marks()  # the histories engine may have counted calls that no run makes
     if result.stop_reason is StopReason.UNBOUNDED_HISTORY:
-        return engines.run_states(problem)
+        return search_states(problem, engines.run_states)
     left = tuple(item for item in problem.properties if property_name(item) in undecided)
-    return _merge_results(result, engines.run_states(replace(problem, properties=left, search=STATE_SEARCH)))
-
-
-def _merge_violations(first: Result, later: Result) -> Result:
-    """Return `later`, adding the violations from `first` that the later search did not look for or reach."""
-    by_name = {p.name: p for p in later.properties}
-    for item in first.properties:
-        if item.verdict == "violated" and (item.name not in by_name or by_name[item.name].verdict != "violated"):
-            by_name[item.name] = item
-    return replace(later, properties=tuple(by_name[p.name] for p in first.properties))
+    rest = replace(problem, properties=left, search=AUTO_SEARCH)
+    return _merge_results(result, search_states(rest, engines.run_states))
 
 
 def _merge_results(histories: Result, states: Result) -> Result:
     """Merge the results of both engines. The state engine's verdict wins where it has one."""
     by_name = {p.name: p for p in states.properties}
     properties = tuple(by_name.get(p.name, p) for p in histories.properties)
-    counts = ("judged", "distinct_states", "transitions", "depth", "peak_memory_bytes", "labels")
+    counts = ("judged", "distinct_states", "transitions", "depth", "reduced", "peak_memory_bytes", "labels")
     return replace(
         histories,
         properties=properties,
         complete=all(p.verdict != "incomplete" or p.empty for p in properties),
         stopped=states.stopped if any(p.verdict == "incomplete" for p in properties) else None,
+        shortest=histories.shortest and (states.shortest or not states.reduced),
         notes=(*histories.notes, Detail(f"{', '.join(by_name)}: checked on global states (engine states)")),
         **{name: getattr(states, name) for name in counts},
     )

@@ -75,7 +75,7 @@ class CostModel(NamedTuple):
         return max(1.0, size.states + self.states_per_call * size.calls)
 
 
-COSTS = {"states": CostModel(35, 4), "histories": CostModel(10, 1)}
+COSTS = {"states": CostModel(35, 4), "reduced": CostModel(35, 4), "histories": CostModel(10, 1)}
 """The cost model of each engine, fitted to searches of the models rst, ks and gk."""
 
 

@@ -143,5 +143,5 @@ class SearchSeries(Generic[Outcome]):
     def _select_engine(self, sends: int, wanted: str) -> str:
         """Return the value of --engine that makes the engine `wanted` search this bound."""
         has_other = any(small.sends == sends and small.is_finished for small in self.searches)
-        is_forced = wanted == "histories" or (wanted == "states" and has_other)
+        is_forced = wanted in ("histories", "reduced") or (wanted == "states" and has_other)
         return wanted if self.engine == "auto" and is_forced else self.engine

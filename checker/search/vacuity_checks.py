@@ -30,6 +30,8 @@ from .explicit.tables import Array
 
 MAX_STATES = 1_000_000
 """The search for blocked senders may visit this many global states, or as many as the check itself stored."""
+REDUCTION_FACTOR = 100
+"""A state of a reduced search counts for this many, since the search for blocked senders is not reduced."""
 MAX_STATES_AFTER_WALKS = 50_000
 """The same after random walks, which are chosen where the state space is too large."""
 
@@ -67,7 +69,8 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     if not result.refuses_sends and (problem.scenario is None or any(p.verdict == "holds" for p in result.properties)):
         return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
     stored = result.distinct_states if result.engine != "spark" and result.omission_probability is None else None
-    max_states = MAX_STATES_AFTER_WALKS if has_walked else max(MAX_STATES, (stored or 0) + 1)
+    stored = (stored or 0) * (REDUCTION_FACTOR if result.reduced else 1)
+    max_states = MAX_STATES_AFTER_WALKS if has_walked else max(MAX_STATES, stored + 1)
     watch = _new_monitor(problem, result, max_states, on_progress)
     with calls.program or nullcontext(), calls.marks_apart(), watch:
         sending = check_send_progress(calls, bounds, problem.scenario, allowed, watch)

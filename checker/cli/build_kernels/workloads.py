@@ -63,6 +63,7 @@ NORMAL_EXIT_CODES = (0, 3, 11, 12, 13)
 def list_workloads() -> Iterator[Callable[[], None]]:
     """Yield the sample jobs, which must run in the scratch folder that `run_workloads` prepares."""
     yield from (partial(run_command, line) for line in COMMANDS)
+    yield exercise_reduction
     yield exercise_symmetry_sampling
     yield exercise_spark_tasks
     yield exercise_digest_hash
@@ -96,6 +97,15 @@ def run_command(line: str) -> None:
         code = cli.run(line.split())
     if code not in NORMAL_EXIT_CODES:
         raise RuntimeError(f"precede {line} ended with exit code {code}:\n{output.getvalue()}")
+
+
+def exercise_reduction() -> None:
+    """Call the kernels of partial-order reduction, which `check` uses only for large problems."""
+    from precede.checker.core.problem import build_problem
+    from precede.checker.search.explicit.explore import explore
+
+    problem = build_problem("hybrid-buffering", sends=2, losses=1)
+    explore(problem.calls, problem.bounds, problem.properties, keep="reduced")
 
 
 def exercise_symmetry_sampling() -> None:

@@ -92,7 +92,7 @@ def explore(
     has_facts = calls.has_facts()
     checked = tuple(p for p in properties if p != "Minimality" or has_facts)
     bits = assign_bits(checked)
-    with LimitMonitor(limits or Limits(), on_progress, "states") as watch:
+    with LimitMonitor(limits or Limits(), on_progress, "reduced" if keep == "reduced" else "states") as watch:
         try:
             space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
             kind = SEARCHES[search] if keep == "rows" else SEARCH_BY_STORAGE[keep]

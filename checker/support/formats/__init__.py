@@ -118,6 +118,7 @@ RESULT = Format(
         "pasts": "how much the pasts of histories remember: light, settled or full; else null",
         "symmetry": "with symmetry reduction: verified (on every call) or assumed (tested on some); else null",
         "orbits": "with symmetry, the number of states up to a renaming of processes; else null",
+        "reduced": "whether states, transitions and depth are those of a search with partial-order reduction",
         "omission_probability": "with fingerprints, an upper bound on the chance of a missed state; else null",
         "seconds": "time of the search",
         "peak_memory_bytes": "peak memory of the whole process",

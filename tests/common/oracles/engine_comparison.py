@@ -9,7 +9,8 @@ from __future__ import annotations
 import tempfile
 import traceback
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import replace
 from functools import cache, partial
 from operator import ge
 from pathlib import Path
@@ -25,12 +26,13 @@ from precede.checker.core.result import PropertyResult, Result
 from precede.checker.core.scenario import parse_scenario, scripted_bounds
 from precede.checker.core.trace import read_trace, record_trace, write_trace
 from precede.checker.core.trace.replay import replay
+from precede.checker.search import reduction
 from precede.checker.search.directed import walks
 from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.search.dispatch import check_problem, model_check
 from precede.checker.search.explicit import random_walks
 from precede.checker.search.explicit.abstraction_levels import FULL
-from precede.checker.search.explicit.explore import ARRIVAL_UNKNOWN
+from precede.checker.search.explicit.explore import ARRIVAL_UNKNOWN, explore
 from precede.checker.search.explicit.state_space import retry_with_forwarding
 from precede.checker.search.histories import explore_histories
 from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE
@@ -38,7 +40,7 @@ from precede.checker.search.vacuity_checks import downgrade_unfinished_scenario
 from precede.checker.spark.explore.exploration import explore_on_spark
 from precede.checker.support.errors import ConfigurationError, UsageError
 from precede.models import Packet
-from random_problems import draw_problem, explore_problem, format_script
+from random_problems import draw_problem, draw_resending_problem, explore_problem, format_script
 from reference_explorer import DOWN, ReferenceState, TooManyStates, all_sent, live_processes
 from reference_verdicts import Expected, Verdicts
 
@@ -86,12 +88,24 @@ def compare_engines(seed: int, tally: Counter[str]) -> list[str]:
         return list(comparison.find_disagreements())
 
 
+def compare_reduction(seed: int, tally: Counter[str]) -> list[str]:
+    """Like `compare_engines`, for partial-order reduction alone, on a model that retransmits."""
+    with tempfile.TemporaryDirectory() as folder:
+        try:
+            comparison = Comparison(seed, Path(folder), tally, draw_resending_problem)
+        except TooManyStates:
+            tally["skipped: too large"] += 1
+            return []
+        tally.update({"models": 1, "states": len(comparison.found.states)})
+        return list(comparison.run_checks({"reduced": comparison.check_reduced}))
+
+
 class Comparison:
     """One random problem with the reference's results. The `check_` methods raise AssertionError."""
 
-    def __init__(self, seed: int, folder: Path, tally: Counter[str]) -> None:
+    def __init__(self, seed: int, folder: Path, tally: Counter[str], draw: Callable[[int], Any] = draw_problem) -> None:
         self.seed, self.folder, self.tally = seed, folder, tally
-        problem = draw_problem(seed)
+        problem = draw(seed)
         self.explorer, self.found = explore_problem(problem)
         self.bounds, self.scenario = self.explorer.bounds, None
         if self.explorer.script:
@@ -120,6 +134,12 @@ class Comparison:
             checks["histories with full pasts"] = self.check_closure
         if self.seed % EXPLORE_EVERY == 0:
             checks["explore"] = self.check_explore
+        if reduction.may_reduce(Problem(self.calls(), self.bounds, self.local, self.scenario)):
+            checks["reduced"] = self.check_reduced
+        return self.run_checks(checks)
+
+    def run_checks(self, checks: dict[str, Callable[[], None]]) -> Iterator[str]:
+        """Yield one line for each check that fails."""
         for name, check in checks.items():
             try:
                 check()
@@ -180,6 +200,29 @@ class Comparison:
         assert sending.get("blocked") in (None, is_blocked), sending
         assert sending.get("reached") in (None, max(len(all_sent(state)) for state in self.found.states)), sending
 
+    def check_reduced(self) -> None:
+        """Check the reduced search alone, and together with the full searches that complete it.
+
+        It reaches all process states, packets and labels. It leaves Delivery open only if there are cycles.
+        """
+        problem = Problem(self.calls(), self.bounds, self.local)
+
+        def run(problem: Problem, max_states: int | None = None) -> Result:
+            return explore(problem.calls, self.bounds, problem.properties, keep=problem.search.keep)
+
+        result = run(replace(problem, search=reduction.REDUCED_SEARCH))
+        self.check_result(result, ("Delivery",) if self.verdicts.cycles else ())
+        if result.exhaustive and problem.calls.forwards == self.explorer.forwards and not self.explorer.initial.orders:
+            assert (result.local_states, result.packets) == self.count_parts(), "locals, packets"
+            assert result.distinct_states <= len(self.found.states)
+            self.tally.update({"states of exhaustive reduced searches": result.distinct_states})
+            self.tally.update({"states of their full searches": len(self.found.states)})
+        if result.exhaustive and (full := run(replace(problem, calls=self.calls()))).exhaustive:
+            own, expected = ([(c.fired > 0, bool(c.changed)) for c in r.labels or ()] for r in (result, full))
+            assert own == expected, "labels"
+        self.tally.update(f"reduced {item.name} {item.verdict}" for item in result.properties)
+        self.check_result(reduction.complete_reduced_result(problem, run, result), ())
+
     def check_closure(self) -> None:
         """With full pasts, histories find all process states and packets, and no others unless a note says so."""
         result = retry_with_forwarding(explore_histories)(self.calls(), self.bounds, self.local, weight=FULL)
@@ -216,7 +259,7 @@ class Comparison:
         # with the order of deliveries the engine splits states further: each message remembers its sender's order
         calls = self.latest_calls  # an engine also tries receipts that the channel forbids, so it may track more
         is_comparable = not self.explorer.initial.orders and calls.forwards == self.explorer.forwards
-        if result.complete and result.engine != "histories" and is_comparable:
+        if result.complete and result.engine != "histories" and not result.reduced and is_comparable:
             counts = result.distinct_states, result.transitions, result.local_states, result.packets
             expected_counts = len(self.found.states), self.found.transitions, *self.count_parts()
             compared = 3 if self.bounds.channel == "rendezvous" else 4  # the engine also counts packets within a step

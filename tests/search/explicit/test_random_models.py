@@ -14,15 +14,16 @@ import time
 from collections import Counter
 from itertools import count
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 import random_problems
 import reference_explorer
-from engine_comparison import compare_engines
+from engine_comparison import compare_engines, compare_reduction
 from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
 from precede.checker.core.model_calls import ModelCalls
-from random_problems import draw_problem
+from random_problems import draw_problem, draw_resending_problem
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
 """Seeds that exposed bugs: a packet to a crashed process, rendezvous, a duplicate in a scenario, a self-send."""
@@ -62,16 +63,21 @@ def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPat
 
 
 @pytest.mark.sweep
-def test_all_engines_agree_on_many_random_models(capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize(
+    ("compare", "draw"),
+    [(compare_engines, draw_problem), (compare_reduction, draw_resending_problem)],
+    ids=["all", "reduced"],
+)
+def test_all_engines_agree_on_many_random_models(compare: Any, draw: Any, capsys: pytest.CaptureFixture[str]) -> None:
     first = int(os.environ.get("PRECEDE_FUZZ_SEED", "0"))
     deadline = time.monotonic() + float(os.environ.get("PRECEDE_FUZZ_SECONDS", "30"))
     tally: Counter[str] = Counter()
     failed = []
     with capsys.disabled():
         for seed in count(first):
-            if disagreements := compare_engines(seed, tally):
+            if disagreements := compare(seed, tally):
                 failed.append(seed)
-                print(f"\nseed {seed}: {draw_problem(seed)}", *disagreements, sep="\n  ", flush=True)
+                print(f"\nseed {seed}: {draw(seed)}", *disagreements, sep="\n  ", flush=True)
             if time.monotonic() >= deadline:
                 break
         print(f"\ncompared {tally['models']:,} models, seeds {first} to {seed}; failing seeds: {failed}")

@@ -1,0 +1,98 @@
+"""Decides when `--engine auto` searches global states with partial-order reduction, and completes that search.
+
+A full search comes first: it finishes a small problem, and finds short counterexamples. Another one afterwards looks
+for shorter counterexamples than the reduced search has found, and for the fair cycles that it has not ruled out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import replace
+
+from precede.checker.core.limits import Limits
+from precede.checker.core.problem import AUTO_SEARCH, Problem, SearchOptions
+from precede.checker.core.properties import property_name
+from precede.checker.core.result import PropertyResult, Result
+from precede.checker.support.stop_reason import StopReason
+from .explicit.reduced_search import NOTHING_REDUCED, allows_reduction
+
+RunStates = Callable[[Problem, int | None], Result]
+"""Runs the state engine on a problem, on about so many global states at most."""
+
+REDUCED_SEARCH = SearchOptions("states", keep="reduced")
+FULL_SEARCH_STATES = 500_000
+"""The number of global states to search without reduction first."""
+SHORTENING_STATES = 5_000_000
+"""The number of global states to search for a shorter counterexample than a faster search has found."""
+
+
+def may_reduce(problem: Problem) -> bool:
+    """Return whether the choice of the engine is free, and the reduction applies."""
+    if problem.search != AUTO_SEARCH or problem.scenario is not None or (problem.limits or Limits()).states is not None:
+        return False
+    return allows_reduction(problem.calls, problem.bounds, problem.properties)
+
+
+def search_states(problem: Problem, run: RunStates, first: Result | None = None) -> Result:
+    """Search global states, with reduction if it applies and the problem is large.
+
+    `first` is the result of a full search that has reached its limit on states, if there was one.
+    """
+    if first is None:
+        first = run(problem, FULL_SEARCH_STATES if may_reduce(problem) else None)
+        if first.stop_reason is not StopReason.STATE_LIMIT or not may_reduce(problem):
+            return first
+    problem.calls.forget_marks()
+    if may_reduce(problem):
+        reduced = run(replace(without_violated(problem, first), search=REDUCED_SEARCH), None)
+        if reduced.stopped != NOTHING_REDUCED:
+            with problem.calls.marks_apart():
+                return merge_violations(first, complete_reduced_result(problem, run, reduced))
+        problem.calls.forget_marks()
+    return merge_violations(first, run(problem, None))
+
+
+def complete_reduced_result(problem: Problem, run: RunStates, reduced: Result) -> Result:
+    """Search without reduction for shortest counterexamples, and for Delivery if a fair cycle may violate it."""
+    violated = {p.name for p in reduced.properties if p.verdict == "violated"}
+    has_cycles = reduced.exhaustive and not reduced.complete and reduced.stop_reason is StopReason.OTHER
+    if not has_cycles and (not violated or reduced.stop_reason not in (None, StopReason.OTHER)):
+        return replace(reduced, shortest=not violated)
+    names = violated | {"Delivery"} if has_cycles else violated
+    full = run(_with_properties(problem, names), None if has_cycles else SHORTENING_STATES)
+    found = {p.name: p for p in full.properties if p.verdict == "violated" or p.name not in violated}
+    properties = tuple(_take_shorter(p, found[p.name]) if p.name in found else p for p in reduced.properties)
+    result = replace(reduced, properties=properties, shortest=full.shortest and violated <= found.keys())
+    if not has_cycles:
+        return result
+    is_decided = found["Delivery"].verdict != "incomplete" or found["Delivery"].empty
+    return replace(result, complete=is_decided, stopped=None if is_decided else full.stopped)
+
+
+def _take_shorter(reduced: PropertyResult, full: PropertyResult) -> PropertyResult:
+    """Return the full search's result. The counts of Minimality, and any further parts, are those of the other."""
+    has_more_parts = reduced.note.count(" steps)") > full.note.count(" steps)")
+    return replace(full, counts=reduced.counts, note=reduced.note if has_more_parts else full.note)
+
+
+def _with_properties(problem: Problem, names: Collection[str]) -> Problem:
+    return replace(problem, properties=tuple(item for item in problem.properties if property_name(item) in names))
+
+
+def without_violated(problem: Problem, first: Result) -> Problem:
+    """Return the problem without the properties that `first` violates.
+
+    Minimality stays, since its result also counts all states and packets that violate it.
+    """
+    return _with_properties(
+        problem, [p.name for p in first.properties if p.verdict != "violated" or p.name == "Minimality"]
+    )
+
+
+def merge_violations(first: Result, later: Result) -> Result:
+    """Return `later`, adding the violations from `first` that the later search did not look for or reach."""
+    by_name = {p.name: p for p in later.properties}
+    for item in first.properties:
+        if item.verdict == "violated" and (item.name not in by_name or by_name[item.name].verdict != "violated"):
+            by_name[item.name] = item
+    return replace(later, properties=tuple(by_name[p.name] for p in first.properties))
