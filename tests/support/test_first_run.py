@@ -46,15 +46,16 @@ def test_python_callers_are_told_once(is_cached: bool, tmp_path: Path, monkeypat
 
 def start(line: str, cache: Path | None) -> subprocess.Popen[str]:
     """Start a check, with the package's kernels if there is no `cache`."""
-    switch = {"PRECEDE_NO_PREBUILT": "1", "NUMBA_CACHE_DIR": str(cache)} if cache else {}
+    switch = {"PRECEDE_PREBUILT": "0", "NUMBA_CACHE_DIR": str(cache)} if cache else {}
     command = [sys.executable, "-m", "precede.checker.cli", "check", *line.split(), "--json", "-"]
     pipe = subprocess.PIPE
     return subprocess.Popen(command, env=os.environ | switch, stdout=pipe, stderr=pipe, text=True, process_group=0)
 
 
 def finish(process: subprocess.Popen[str]) -> tuple[Any, str]:
-    """Return the result without measurements, and the standard error. No helper may be left."""
+    """Return the result without measurements, and the standard error. Nothing may be left running."""
     output, errors = process.communicate(timeout=300)
+    assert "Traceback" not in errors
     with pytest.raises(ProcessLookupError):
         os.killpg(process.pid, 0)
 
@@ -81,6 +82,5 @@ def test_ctrl_c_during_compilation_leaves_a_usable_cache(send: Any, tmp_path: Pa
     process = start("ks --workers 2", tmp_path)
     assert process.stderr is not None and process.stderr.readline() == NOTICE
     send(process.pid, signal.SIGINT)
-    assert "Traceback" not in process.communicate(timeout=300)[1]
-    assert process.returncode in (130, -signal.SIGINT)
+    assert finish(process)[0]["verdict"] == "incomplete" and process.returncode == 3
     assert finish(start("ks --sends 2", tmp_path))[0] == finish(start("ks --sends 2", None))[0]

@@ -25,7 +25,7 @@ from precede.checker.support.native.runtime import Kernel
 from .workloads import run_workloads
 
 ROOT = Path(__file__).parents[2]
-SETTINGS = GENERIC_CPU | {"PRECEDE_NO_PREBUILT": "0", "PRECEDE_BOUNDS_CHECKS": "0"}
+SETTINGS = GENERIC_CPU | {"PRECEDE_PREBUILT": "1", "PRECEDE_BOUNDS_CHECKS": "0"}
 STALE_MESSAGE = "the packaged kernels are out of date; rebuild them: python -m precede.checker.cli.build_kernels"
 
 

@@ -42,8 +42,8 @@ __all__ = ["KernelDispatch", "compilation_notes", "flat", "inlined", "kernel", "
 BOUNDS_CHECKS = os.environ.get("PRECEDE_BOUNDS_CHECKS", "") not in ("", "0")
 """Whether kernels bypass the loader and run through `numba.njit` with bounds checks (`bounds_checks`)."""
 
-NO_PREBUILT = os.environ.get("PRECEDE_NO_PREBUILT", "") not in ("", "0")
-"""Whether to ignore the package's kernels, as on a platform for which there are none."""
+USE_PREBUILT = os.environ.get("PRECEDE_PREBUILT") != "0"
+"""False if the package's kernels are to be ignored, as on a platform for which there are none."""
 
 MIN_FREE_BYTES = 4 << 20
 """Free bytes required in a new cache folder; all kernels together need less."""
@@ -136,7 +136,7 @@ def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:
 def find_native_code(kernel: Kernel, name: str) -> CompiledKernel | None:
     """Return a kernel's native code from the package or the cache folder; None if there is none."""
     folder = Path(kernel.function.__code__.co_filename).parent
-    if not NO_PREBUILT and is_supported_platform() and (found := read_prebuilt(folder).get(name)):
+    if USE_PREBUILT and is_supported_platform() and (found := read_prebuilt(folder).get(name)):
         return found.compiled
     return load_kernel(CACHE / f"{name}{SUFFIX}") if CACHE is not None else None
 

@@ -165,7 +165,7 @@ def test_results_do_not_depend_on_the_hash_seed() -> None:
 @pytest.mark.sweep
 def test_without_a_writable_cache_folder_the_result_is_the_same_and_says_so(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("not a folder")
-    result = run_program(PRECEDE_NO_PREBUILT="1", NUMBA_CACHE_DIR=str(tmp_path / "file"))
+    result = run_program(PRECEDE_PREBUILT="0", NUMBA_CACHE_DIR=str(tmp_path / "file"))
     assert len(result["notes"]) == 1 and "compiled kernels are not kept" in result["notes"][0]
     assert result["distinct_states"] == run_program()["distinct_states"]
 
