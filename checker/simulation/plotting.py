@@ -112,7 +112,9 @@ def draw_lines(panel: Panel, names: list[str], axes: Axes) -> None:
         y = [estimate.mean for _, estimate in line.points]
         bars = [estimate.high - estimate.mean for _, estimate in line.points] if has_interval(line) else None
         if x:
-            axes.errorbar(x, y, yerr=bars, markersize=5, capsize=3, linewidth=1.5, **style_of(line.name, names))
+            style = style_of(line.name, names)
+            drawn = axes.errorbar(x, y, yerr=bars, label=line.name, markersize=5, capsize=3, linewidth=1.5, **style)
+            drawn.lines[0].set_gid(f"{panel.title}: {line.name}")
     axes.set_xticks(sorted({x for line in panel.lines for x, _ in line.points}))
     axes.set(title=panel.title, xlabel=panel.x, ylabel=panel.y)
     axes.set_ylim(bottom=0)
@@ -195,3 +197,13 @@ def format_csv(plot: Plot) -> str:
                 values = (f"{value:.6g}" for value in (e.mean, e.low, e.high))
                 writer.writerow([*map(escape_csv_formula, (panel.title, line.name)), f"{x:g}", *values, e.seeds])
     return text.getvalue()
+
+
+def parse_csv(text: str) -> dict[str, list[Line]]:
+    """Return the lines of each panel, by its title, from the text that `format_csv` wrote."""
+    panels: dict[str, dict[str, Line]] = {}
+    for row in csv.DictReader(io.StringIO(text)):
+        line = panels.setdefault(row["panel"], {}).setdefault(row["line"], Line(row["line"], []))
+        estimate = Estimate(float(row["mean"]), float(row["low"]), float(row["high"]), int(row["seeds"]))
+        line.points.append((float(row["x"]), estimate))
+    return {title: list(lines.values()) for title, lines in panels.items()}

@@ -52,6 +52,11 @@ def _estimate_points(rows_by_x: Mapping[float, ResultRows], metric: Metric) -> l
 
 PROCESSES_LABEL = "processes n"
 TITLES = {"rst": "RST", "prs": "PRS", "jang": "Jang", "ks": "KS", "ses": "SES", "gk": "GK", "sa": "SA"}
+JANG_FIGURES = {
+    2: ("units", "control information, dependents per copy"),
+    3: ("bytes", "control information, bytes per copy"),
+}
+"""The metric and the label of the vertical axis, for each figure of Jang et al."""
 
 
 def _suffix(group: str) -> str:
@@ -65,10 +70,7 @@ def _jang_plots(rows: ResultRows) -> list[Plot]:
     for group in rows.values("group"):
         here = rows.where(group=group)
         name = "" if group == "base" else _suffix(group)
-        for number, metric, label in (
-            (2, "units", "control information, dependents per copy"),
-            (3, "bytes", "control information, bytes per copy"),
-        ):
+        for number, (metric, label) in JANG_FIGURES.items():
             panels = [
                 Panel(f"{load}{'' if group == 'base' else ', ' + group}", PROCESSES_LABEL, label, [
                     _line(here.where(load=load, algorithm=a), "processes", metric, TITLES[a])
