@@ -22,6 +22,8 @@ COMMANDS = {
     "check rst --reading RST-1b --trace run.json": 12,
     "trace html run.json -o run.html --max-states 100": 0,
     "teach": 0,
+    "trace examples": 0,
+    "check jang --scenario precede-examples/jang-type-5.txt": 0,
     "node python -o node.py": 0,
     "audit run.json": 12,
     "findings": 0,

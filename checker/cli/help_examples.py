@@ -122,6 +122,10 @@ EXAMPLES = {
         "trace gallery -o gallery": "the runs that come with precede",
         "trace gallery a.json b.json -o mine": "your own",
     },
+    "trace examples": {
+        "trace examples --open": "play the figures of the papers",
+        "trace examples -o examples": "write their pages and scenarios",
+    },
     "trace inputs": {
         "trace inputs run.json --process 2": "what process 2 read",
         "trace inputs run.json --process 2 | node a.js": "run it again",

@@ -374,6 +374,26 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
     click.echo(f"{len(exhibits)} runs, written to {output / 'index.html'}")
 
 
+@trace.command()
+@click.option("-o", "--output", default="precede-examples", show_default=True, type=click.Path(path_type=Path),
+              metavar="FOLDER", help="Where to write the pages.")  # fmt: skip
+@click.option("--open", "opens", is_flag=True, help="Open them in the browser.")
+def examples(output: Path, opens: bool) -> None:
+    """Write the papers' own example runs, as pages to play and as scenarios to check.
+
+    They are Figures 1 and 2 and the worked send of Kshemkalyani and Singhal, and the five types in Figure 1 of Jang et
+    al. Each page says what the paper states about its run, and what the text leaves open.
+    """
+    from precede.checker.output.viewer.example_pages import render_examples
+
+    make_folder(output)
+    for name, text in render_examples():
+        write_text(output / name, text)
+    click.echo(f"pages and scenarios written to {output}; start at {output / 'index.html'}")
+    if opens:
+        click.echo(open_page(output / "index.html"))
+
+
 trace.add_command(inputs)
 for command in trace.commands.values():  # click would cut each summary off at the end of the line
     command.short_help = command.get_short_help_str(limit=200)

@@ -22,9 +22,7 @@ from precede.checker.core.scenario import (
 )
 from precede.checker.core.semantics import ImpossibleStep, Run
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem
-from schedules import SCENARIOS, calls_of, start_scenario, write_user_model
-
-NAMES = sorted(path.stem for path in SCENARIOS.glob("*.txt"))
+from schedules import SCENARIO_FILES, SCENARIOS, calls_of, start_scenario, write_user_model
 
 TRIANGLE = """
 processes 3
@@ -73,7 +71,7 @@ def run_to_end(run: Run, seed: int) -> list[ReceiveEvent]:
 
 
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", SCENARIO_FILES)
 def test_every_run_of_every_scenario_sends_and_delivers_everything(name, model):
     for seed in range(10):
         scenario, _, run = start_scenario(name, model)

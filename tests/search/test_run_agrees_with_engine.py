@@ -18,13 +18,11 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.search.explicit import explore
-from schedules import SCENARIOS, calls_of, count_by_replay, start_scenario
-
-NAMES = sorted(path.stem for path in SCENARIOS.glob("*.txt"))
+from schedules import SCENARIO_FILES, calls_of, count_by_replay, start_scenario
 
 
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", SCENARIO_FILES)
 def test_engine_and_runs_agree_on_every_scenario(name, model):
     scenario, bounds, run = start_scenario(name, model)
     result = explore(run.calls, bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay"), scenario=scenario)

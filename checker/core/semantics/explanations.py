@@ -26,6 +26,7 @@ from .violations import (
     find_disagreement,
     find_inversion,
     find_needlessly_held,
+    is_violated_in_state,
     is_waiting_needlessly,
     refused_sends,
 )
@@ -129,6 +130,15 @@ def _describe_refused_send(run: Run, process: int, dests: frozenset[int]) -> str
     sent = run.locals[process].sent
     after = f" after its {'first message' if sent == 1 else f'first {sent} messages'}" if sent else ""
     return f"process {process} cannot send to {','.join(map(str, sorted(dests)))}{after}"
+
+
+def find_first_violation(run: Run, schedule: Schedule, property: str) -> Counterexample | None:
+    """Execute `schedule` in `run` up to the first violation of a safety property, and explain it; None if it holds."""
+    for number, event in enumerate(schedule, 1):
+        taken = run.take(event)
+        if property in taken.wrong or is_violated_in_state(run, property):
+            return explain_violation(run, property, schedule[:number], taken)
+    return None
 
 
 def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTaken | None = None) -> Counterexample:

@@ -16,12 +16,11 @@ from precede.checker.analyses.ablation import Ablation, default_properties
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.result import ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.scenario import parse_scenario
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import DisplayNames
-from precede.checker.core.semantics.explanations import explain_violation
-from precede.checker.core.semantics.violations import is_violated_in_state
+from precede.checker.core.semantics.explanations import find_first_violation
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.search.explicit import Limits
 from precede.checker.support.stop_reason import raise_if_interrupted
@@ -89,7 +88,8 @@ def lesson_trace(lesson: Lesson, model: LoadedModel) -> Trace:
         schedule += (SendEvent(process, message.dests) if verb == "sends" else ReceiveEvent(process, message.id),)
     bounds, violated = Bounds(scenario.processes, len(messages)), lesson.violates
     calls = ModelCalls(model, bounds)
-    found = _find_violation(Run(calls, bounds), schedule, violated) if violated else None
+    found = find_first_violation(Run(calls, bounds), schedule, violated) if violated else None
+    assert found or not violated, f"the run of the lesson does not violate {violated}"
     trace = record_trace(calls, bounds, schedule, property=violated, witness=found, scenario=scenario, source=SOURCE)
     return name_people(trace, trace.names)
 
@@ -116,14 +116,6 @@ def _scenario_source(lines: list[list[str]]) -> str:
             seen = ", ".join(line[2] for line in lines[:i] if line[:2] == [who, "delivers"])
             script.append(f"{name}: {_process_number(who)} -> {dests}{f' after {seen}' if seen else ''}")
     return "\n".join(script)
-
-
-def _find_violation(run: Run, schedule: Schedule, property: str) -> Counterexample:
-    for number, event in enumerate(schedule, 1):
-        taken = run.take(event)
-        if property in taken.wrong or is_violated_in_state(run, property):
-            return explain_violation(run, property, schedule[:number], taken)
-    raise AssertionError(f"the run of the lesson does not violate {property}")
 
 
 FAILURES = {

@@ -29,7 +29,7 @@ from .descriptions import non_default_readings
 from .html_builder import escape_html, render_index_page
 
 WIDTH, HEIGHT, LEFT, TOP = 320, 140, 24, 24
-MAX_STEPS_SHOWN, MAX_LABELLED = 40, 8
+MAX_STEPS_SHOWN, MAX_LABELLED, MAX_LABELLED_STEPS = 40, 8, 10
 COLOUR_CLASSES = {"plain": "plain", "signal": "signal", "earlier": "0", "offender": "1"}
 
 
@@ -88,7 +88,8 @@ class _Thumbnail:
         if arrow.waits:
             parts += f'<path d="M{x2} {y2}H{self.x(end)}" class="waits"/>'
         ink, step = self.colour(arrow.message, arrow.to), self.trace.steps[arrow.sent]
-        if step.is_send and step.id == arrow.message and (len(self.arrows) <= MAX_LABELLED or ink != "ink-plain"):
+        has_room = len(self.arrows) <= MAX_LABELLED and len(self.trace.steps) <= MAX_LABELLED_STEPS
+        if step.is_send and step.id == arrow.message and (has_room or ink != "ink-plain"):
             name = html.escape(printable(self.trace.names.message(arrow.message))[:12])
             y = y1 + 19 if arrow.sender == self.trace.bounds.processes else y1 - 9
             parts += f'<text x="{x1}" y="{y}" text-anchor="middle">{name}</text>'

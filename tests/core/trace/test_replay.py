@@ -34,7 +34,7 @@ def test_a_trace_from_its_file_replays_the_same(tmp_path, model, channel):
 
 
 def test_a_scripted_run_replays_the_same():
-    scenario, bounds, run = start_scenario("jang-already-replaced", "jang")
+    scenario, bounds, run = start_scenario("jang-type-5", "jang")
     schedule = []
     while events := run.enabled():
         run.apply(events[-1])

@@ -33,7 +33,7 @@ from precede.models.null import Null
 from state_searches import ALL_PROPERTIES, assert_counterexamples_replay, comparable_fields, explore_model
 
 MODELS = ("rst", "ks", "jang")
-SCENARIO = Path(__file__).parents[2] / "scenarios" / "jang-just-delivered.txt"
+SCENARIO = Path(__file__).parents[2] / "scenarios" / "triangle.txt"
 NO_FULL_LEVELS = -1
 """No level is explored in full before the search."""
 

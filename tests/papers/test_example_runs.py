@@ -1,0 +1,142 @@
+"""Tests that the papers' example runs have the values that the papers state, and that their pages show them.
+
+A fact (m, d) says that message m must still reach process d.
+"""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+
+import precede
+from browser import click_button, console_messages, current_step, find, overflows, phone_screen, text
+from precede.checker.cli import run as run_command
+from precede.checker.papers.example_runs import FOLDER, load_examples
+
+EXAMPLES = {example.name: example for example in load_examples()}
+
+
+class Observed:
+    """One run of an example: its own, or a random run of its scenario. Everything is keyed by the names of messages."""
+
+    def __init__(self, name, seed=None):
+        example = EXAMPLES[name]
+        run, choose = example.start(), random.Random(seed).choice
+        self.names = {message.id: message.name for message in example.scenario.messages}
+        self.carried, self.stored, self.past, self.deliveries, self.too_early = {}, {}, {}, [], []
+        model = run.calls.model
+        events = example.schedule if seed is None else iter(lambda: choose(run.enabled() or [None]), None)
+        for event in events:
+            past, taken = run.locals[event.process].past, run.apply(event)
+            message = self.names[taken.message[:2]]
+            step = f"{message}@{event.process}" if taken.deliveries else message
+            if taken.deliveries:
+                self.deliveries.append(step)
+                self.too_early += [step] * ("CausalOrder" in taken.wrong)
+            else:
+                self.past[message] = {self.names[sent.id] for sent in past.sent}
+                self.past[message] |= {f"{self.names[m]}@{at}" for m, at in past.delivered}
+            if example.model != "null":
+                self.stored[step] = self.named(model.state_facts(run.locals[event.process].state))
+                for transit in taken.transmitted:
+                    self.carried[message, transit.packet.to] = self.named(model.packet_facts(transit.packet))
+
+    def named(self, facts):
+        return {(self.names[message], at) for message, at in facts}
+
+
+def test_in_ks_figure_1_m3_violates_causal_order_and_m4_does_not():
+    for seed in (None, *range(5)):
+        assert Observed("ks-figure-1", seed).too_early == ["M3@3"]
+    trace = EXAMPLES["ks-figure-1"].record()
+    assert (trace.violation.property, trace.names.message(trace.violation.message)) == ("CausalOrder", "M3")
+    assert trace.violated_after == 5 < len(trace.steps)
+
+
+def test_under_ks_the_m3_of_figure_1_waits():
+    seen = Observed("ks-figure-1-ordered")
+    assert seen.deliveries == ["M2@2", "M1@3", "M3@3", "M4@3"] and seen.carried["M3", 3] == {("M1", 3)}
+    assert EXAMPLES["ks-figure-1-ordered"].record().steps[3].waiting
+
+
+def test_the_events_of_ks_figure_2_have_the_causal_relations_of_section_3_4():
+    past = Observed("ks-figure-2").past
+    assert all("M" in past[name] for name in past if name != "M")
+    assert {name for name in past if "M@5" in past[name]} == {"e3", "e4", "e6"}
+    assert {name for name in past if {"c1", "c2"} & past[name]} == {"e4", "e5", "e6", "e7", "e8"}
+
+
+@pytest.mark.parametrize("seed", [None, *range(5)])
+def test_in_ks_figure_2_only_e1_e2_and_the_first_later_messages_to_d_carry_the_fact(seed):
+    carried = Observed("ks-figure-2", seed).carried
+    assert len(carried) == 13
+    assert {name for (name, _), facts in carried.items() if ("M", 5) in facts} == {"e1", "e2", "c1", "c2"}
+
+
+def test_the_copies_and_the_log_of_ks_section_4_4():
+    seen = Observed("ks-section-4-4")
+
+    def dests(facts, message):
+        return {at for name, at in facts if name == message}
+
+    assert dests(seen.stored["Ma@1"], "Ma") == {2, 3, 4, 6, 8}
+    copies = {to: dests(facts, "Ma") for (name, to), facts in seen.carried.items() if name == "Mb"}
+    assert copies == {3: {2, 3, 6}, 4: {2, 4, 6}, 8: {2, 6, 8}, 7: {2, 6}, 11: {2, 6}}
+    assert (dests(seen.stored["Mb"], "Ma"), dests(seen.stored["Mb"], "Mb")) == ({2, 6}, {3, 4, 7, 8, 11})
+
+
+@pytest.mark.parametrize(
+    ("kind", "waits_for"),
+    [
+        (1, {"m2": {"m1"}}),
+        (2, {"m2": set()}),
+        (3, {"m2": set()}),
+        (4, {"m4": {"m1"}, "m2": {"m4"}}),
+        (5, {"m5": {"m1"}, "m2": {"m5"}}),
+    ],
+)
+def test_in_jang_figure_1_m2_carries_m1_only_in_type_1(kind, waits_for):
+    for seed in (None, *range(5)):
+        seen = Observed(f"jang-type-{kind}", seed)
+        assert "m1" in seen.past["m2"] and not seen.too_early
+        assert any(name == "m1" for name, _ in seen.carried["m2", 2]) == (kind == 1)
+        assert {m: {name for name, at in seen.carried[m, 2] if at == 2} for m in waits_for} == waits_for
+
+
+@pytest.mark.parametrize(("kind", "step"), [(2, "m1@3"), (3, "m4@3"), (4, "m4"), (5, "m6@3")])
+def test_in_jang_figure_1_p_k_deletes_m1_in_the_stated_step(kind, step):
+    stored = Observed(f"jang-type-{kind}").stored
+    assert kind == 2 or ("m1", 2) in stored["m3@3"]
+    assert not any(name == "m1" for name, _ in stored[step])
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", [name for name in EXAMPLES if name != "ks-figure-1"])
+def test_every_run_of_a_scenario_is_ordered_and_carries_exactly_the_required_facts(name):
+    example = EXAMPLES[name]
+    result = precede.check(example.model, scenario=FOLDER / f"{example.scenario.name}.txt")
+    assert result.holds and result.properties["Minimality"].verdict == "holds"
+
+
+@pytest.fixture(scope="module")
+def pages(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("examples")
+    assert run_command(["trace", "examples", "-o", str(folder)]) == 0
+    return folder
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", EXAMPLES)
+def test_a_page_plays_its_run_and_links_each_statement_to_its_step(browser, pages, name):
+    example = EXAMPLES[name]
+    assert f'href="{name}.html"' in (pages / "index.html").read_text("utf-8")
+    with phone_screen(browser):
+        browser.get((pages / f"{name}.html").as_uri())
+        assert text(browser, "h1") == example.title and example.chosen[0] in text(browser, ".lesson-card")
+        for step, _ in example.stated:
+            click_button(browser, f"step {step}")
+            assert current_step(browser) == step
+        assert not overflows(browser, "html") and console_messages(browser) == []
+    script = find(browser, ".lesson-card a")[0].get_dom_attribute("href")
+    assert (pages / script).read_text("utf-8") == example.scenario.text
