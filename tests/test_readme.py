@@ -6,6 +6,7 @@ Commands marked as long run with `pytest -m sweep` and share one Spark session. 
 from __future__ import annotations
 
 import re
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -152,6 +153,16 @@ def test_files_and_links_lead_somewhere(page: str) -> None:
 def test_the_readme_names_the_two_commands() -> None:
     for command in ("-e . && .venv/bin/precede demo", "-c .ci/constraints.txt -e '.[test]' && .venv/bin/pytest"):
         assert f"\npython3 -m venv .venv && .venv/bin/pip install {command}\n" in PAGES["README.md"]
+
+
+def test_the_picture_of_the_layers_is_the_contract_of_import_linter() -> None:
+    contracts = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["tool"]["importlinter"]["contracts"]
+    inside, (checker, *outside) = (contract["layers"] for contract in contracts[:2])
+    page = PAGES["docs/internals/architecture.md"]
+    ((_, picture),) = BLOCK.findall(page)
+    rows = [row.replace("│", "|") for row in re.findall(r"│ +(\w+(?: │ \w+)*) +│", picture)]
+    assert checker == "precede.checker" and rows == [*inside, *(name.removeprefix("precede.") for name in outside)]
+    assert re.findall(r"^\| `(\w+)/` \|", page, re.MULTILINE) == " | ".join(inside).split(" | ")
 
 
 def test_the_picture_of_the_readme_is_the_one_that_its_commands_draw(
