@@ -6,7 +6,9 @@ theme:
   name: readthedocs
   highlightjs: false # it would be loaded from another server
   navigation_depth: 2
+  search_index_only: true # site.js searches
 extra_css: [site.css]
+extra_javascript: [site.js]
 hooks: [docs/site_hooks.py]
 exclude_docs: |
   site_hooks.py

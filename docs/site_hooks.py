@@ -7,12 +7,15 @@ such file under repository/.
 from __future__ import annotations
 
 import inspect
+import json
 import posixpath
 import re
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from enum import Enum
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -27,8 +30,11 @@ from precede.checker.cli import cli
 ROOT = Path(__file__).parent.parent
 LINK = re.compile(r"(?<=\]\()(?![a-z]+:|#)[^)#\s]+")
 """The path of a relative Markdown link."""
-PLAYABLE = {"course": ("teach",), "gallery": ("trace", "gallery")}
+PLAYABLE = {"course": ("teach",), "examples": ("trace", "examples"), "gallery": ("trace", "gallery")}
 """The command that writes each folder of playable pages."""
+BACK_LINK = b'<body>\n<p><a href="../index.html">The precede manual</a></p>'
+IMAGE = re.compile(r"!\[[^]]*\]\(([^)]+)\)")
+COUNTEREXAMPLE = re.compile(r"\[picture\]\(\S+/counterexamples/(\S+)\.svg\)")
 
 
 def on_config(config: MkDocsConfig) -> None:
@@ -38,8 +44,10 @@ def on_config(config: MkDocsConfig) -> None:
         rows = re.findall(r"^\| \[(.*?)\]\((.*?)\)", text, re.MULTILINE)
         sections[text.partition("\n")[0]] = [{title: _to_site(_resolve("docs/index.md", to))} for title, to in rows]
     sections["Reference"] += [{"All commands": "reference/commands.md"}, {"All functions": "reference/functions.md"}]
-    play = [{"The course": "course/index.html"}, {"The papers' counterexamples": "gallery/index.html"}]
-    config.nav = [{"Contents": "index.md"}, {"Play": play}, *({title: pages} for title, pages in sections.items())]
+    titles = {"course": "The course", "examples": "The papers' example runs", "gallery": "The papers' counterexamples"}
+    play = [{titles[name]: f"{name}/index.html"} for name in PLAYABLE]
+    first = [{"Contents": "index.md"}, {"Overview and installation": "repository/README.md"}, {"Play": play}]
+    config.nav = [*first, *({title: pages} for title, pages in sections.items())]
 
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
@@ -60,15 +68,40 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
             subprocess.run([sys.executable, "-m", "precede", *command, "-o", folder], check=True, capture_output=True)
             for path in filter(Path.is_file, Path(folder).rglob("*")):
                 address = f"{name}/{path.relative_to(folder).as_posix()}"
-                files.append(File.generated(config, address, content=path.read_bytes()))
+                content = path.read_bytes()
+                if path.name == "index.html":
+                    content = content.replace(b"<body>", BACK_LINK, 1)
+                files.append(File.generated(config, address, content=content))
 
 
 def on_page_markdown(markdown: str, page: Page, **_: Any) -> str:
-    """Point the links of a page to the places that their files have in the site."""
+    """Point the links of a page to their files in the site. Link pictures to their full size, and runs to a player."""
     here = page.file.src_uri
     source = here.removeprefix("repository/") if here.startswith("repository/") else f"docs/{here}"
     folder = posixpath.dirname(here) or "."
-    return LINK.sub(lambda link: posixpath.relpath(_to_site(_resolve(source, link[0])), folder), markdown)
+    markdown = re.sub(r"\A<!--.*-->\s*", "", markdown)  # MkDocs takes the title only from the first element
+    markdown = LINK.sub(lambda link: posixpath.relpath(_to_site(_resolve(source, link[0])), folder), markdown)
+    markdown = COUNTEREXAMPLE.sub(rf"[play]({posixpath.relpath('gallery', folder)}/\1.html), \g<0>", markdown)
+    return IMAGE.sub(r"[\g<0>](\1)", markdown)
+
+
+def on_page_content(html: str, **_: Any) -> str:
+    """Mark the flags in sentences, so that no line ends after their dashes."""
+    return re.sub(r"<code>(?=--[^<]{1,22}</code>)", '<code class="flag">', html)
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    """Turn the index of the search into a script for site.js, because a page on disk cannot load JSON."""
+    index = Path(config.site_dir, "search/search_index.json")
+    entries = json.loads(index.read_text("utf-8"))["docs"]
+    pages = {entry["location"]: entry["title"] for entry in entries if "#" not in entry["location"]}
+    sections = []
+    for entry in entries:
+        if "#" in entry["location"]:
+            title = " › ".join(dict.fromkeys([pages[entry["location"].partition("#")[0]], entry["title"]]))
+            sections.append(entry | {"title": title, "text": " ".join(entry["text"].split())})
+    index.with_name("sections.js").write_text(f"startSearch({json.dumps(sections)});\n", "utf-8")
+    index.unlink()
 
 
 def _resolve(page: str, link: str) -> str:
@@ -92,7 +125,37 @@ def _describe_functions() -> Iterator[str]:
     yield "# All functions"
     for name in sorted(precede.__all__, key=lambda name: name[0].isupper()):
         if callable(value := getattr(precede, name)):
-            parameters = inspect.signature(value).parameters.values() if inspect.isfunction(value) else ()
-            lines = [f"    {each}".replace(repr(each.annotation), str(each.annotation)) for each in parameters]
-            signature = ",\n".join(lines).join([f"{name}(\n", "\n)\n\n"]) if lines else ""
-            yield f"\n## precede.{name}\n\n```text\n{signature}{inspect.getdoc(value)}\n```"
+            yield f"\n## precede.{name}\n\n{inspect.getdoc(value)}\n"
+            if inspect.isfunction(value):
+                yield f"```text\n{name}{_format_signature(value, one_line=False)}\n```"
+            else:
+                yield from _describe_members(value)
+
+
+def _describe_members(cls: type) -> Iterator[str]:
+    """Yield a list item for each public field, property, method or enum member that precede defines in a class."""
+    members: dict[str, str] = {}
+    for base in reversed([base for base in cls.__mro__ if base.__module__.startswith("precede")]):
+        for name, annotation in inspect.get_annotations(base).items():
+            members[name] = f"`{name}: {getattr(annotation, '__forward_arg__', annotation)}`"
+        for name, member in vars(base).items():
+            if isinstance(member, Enum):
+                members[name] = f"`{name}`: {member.value}"
+            elif inspect.isfunction(member) or isinstance(member, property | cached_property):
+                member = getattr(cls, name)
+                signature = _format_signature(member, one_line=True) if callable(member) else ""
+                members[name] = f"`{name}{signature}`: {' '.join((inspect.getdoc(member) or '').split())}"
+    yield from (f"- {text}" for name, text in members.items() if not name.startswith("_"))
+
+
+def _format_signature(function: Callable[..., Any], one_line: bool) -> str:
+    """Return the parameters and the return type, without quotes around the annotations."""
+    signature, parts = inspect.signature(function), []
+    for each in signature.parameters.values():
+        if each.kind is each.KEYWORD_ONLY and not any(part.startswith("*") for part in parts):
+            parts.append("*")
+        if str(each) != "self":
+            parts.append(str(each).replace(repr(each.annotation), str(each.annotation)))
+    inside = ", ".join(parts) if one_line else "".join(f"\n    {part}," for part in parts) + "\n"
+    returns = "" if signature.return_annotation is signature.empty else f" -> {signature.return_annotation}"
+    return f"({inside}){returns}"

@@ -96,7 +96,7 @@ class _LazyCommands(GroupedCommands):
 )
 @click.version_option(VERSION, prog_name="precede")
 def cli() -> None:
-    """A laboratory for causal message ordering.
+    """A model checker and prover for causal message ordering.
 
     Explores an algorithm exhaustively within a bound, draws the shortest counterexample, and compares with TLC.
     """
