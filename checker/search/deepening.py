@@ -22,15 +22,14 @@ from precede.checker.support.errors import ConfigurationError, UsageError
 from precede.checker.support.portable import current_memory, free_memory, release_memory, use_workers
 from precede.checker.support.progress import Progress, ProgressLine, counted, format_progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
-from .estimate import REPEAT_FACTOR, TIME_SHARE, extrapolate_count
-from .series import OnProgress, Outcome, SearchSeries, SmallSearch
+from .series import REPEAT_FACTOR, TIME_SHARE, OnProgress, Outcome, SearchSeries, SmallSearch, extrapolate_count
 
 FIRST_PAUSE = 6.0
 """Seconds until a check first pauses for small searches, unless a quarter of its time limit is less."""
 SECONDS_AFTER_STOP = 0.5
 """The most time for small searches after Ctrl-C, or after a time limit that left no moment for them."""
 HOPELESS_FACTOR = 3
-"""After a limit on states or memory, a bound is skipped if it should need this many times the states that fitted."""
+"""A search has no chance if it should need this many times the time or the states that a limit allows."""
 AUTO_MEMORY_SHARE = 0.75
 """The share of the free memory that `--sends auto` may use without --memory-limit."""
 LIMIT_STOPS = (StopReason.TIME_LIMIT, StopReason.STATE_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT)
@@ -134,6 +133,8 @@ class _Schedule:
         if sends <= 2:
             return True
         needed, total = self._predict_seconds(sends), self._predict_seconds(self._series.max_sends)
+        if total > HOPELESS_FACTOR * self._time_limit:  # the check has no better use for the time
+            return needed <= HOPELESS_FACTOR * seconds
         return needed <= seconds and (needed <= TIME_SHARE * total or total > self._time_limit)
 
 

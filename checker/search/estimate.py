@@ -16,6 +16,7 @@ from precede.checker.core.problem import Problem
 from precede.checker.support.portable import free_memory, use_workers
 from precede.checker.support.progress import Progress, counted, format_bytes
 from .dispatch import Series, build_series, copy_program
+from .series import REPEAT_FACTOR, TIME_SHARE, extrapolate_count
 
 __all__ = ["Forecast"]
 
@@ -23,14 +24,10 @@ FIRST_DELAY = 5.0
 """Seconds of searching before the first estimate. A shorter search pays nothing."""
 HUGE_BOUND_DELAY = 2.0
 """The same for a bound that `is_huge`."""
-REPEAT_FACTOR = 3
-"""The estimate is renewed whenever the running time has grown by this factor."""
 MIN_REPORTED_SECONDS = 15.0
 """Estimates of fewer seconds are not reported."""
 MAX_PAUSE = 1.5
 """The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
-TIME_SHARE = 0.03
-"""A small search is made only if it should take at most this share of the estimated time."""
 
 USER_CALL_FACTOR = 4
 """The slowdown of a call of a user's model, which is made twice and checked."""
@@ -38,8 +35,6 @@ BUFFER_BYTES = 30 * 2**20
 """The bytes of working arrays, which do not grow with the search."""
 CYCLES_TIME, CYCLES_BYTES = 1.7, 30
 """The time factor, and the bytes per transition, of a search for fair cycles. Fitted to the model cykas."""
-MAX_COUNT = 1e40
-"""Counts stop growing here, so that 2,000 sends do not overflow."""
 BASE_ERROR = 2.0
 """The factor by which an estimate may be off even if the counts are right."""
 ERROR_PER_SEND = (1.8, 1.4, 1.2, 1.1)
@@ -89,25 +84,6 @@ class Estimate(NamedTuple):
     memory_bytes: float
     error: float
     known_sends: int
-
-
-def extrapolate_count(counts: Sequence[float], sends: int) -> float:
-    """Extrapolate the count for `sends` sends from the `counts` for 1, 2, ... sends.
-
-    If counts grow like a^k k^b, the ratio of count k to count k - 1 is nearly linear in 1 / k. So the line through the
-    last two ratios gives the later ones. The first ratios fall faster than that, and have rules of their own.
-    """
-    known = len(counts)
-    series = [1.0, *(max(1.0, count) for count in counts)]
-    count, ratio = series[-1], series[-1] / series[-2]
-    power = 2 if known == 3 else 1
-    if known >= 3:
-        slope = (series[-2] / series[-3] - ratio) / ((known - 1) ** -power - known**-power)
-    else:
-        slope = ratio * known**2 / 4
-    for k in range(known + 1, sends + 1):
-        count = min(MAX_COUNT, count * max(1.0, ratio + slope * (k**-power - known**-power)))
-    return count
 
 
 def extrapolate_size(sizes: Sequence[SearchSize], sends: int) -> SearchSize:

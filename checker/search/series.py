@@ -5,7 +5,7 @@ The choice of an engine, the estimate, the largest completed bound and `--sends 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from math import inf
 from typing import Generic, Protocol, TypeVar
@@ -21,6 +21,12 @@ from precede.checker.support.stop_reason import StopReason
 OnProgress = Callable[[Progress], None] | None
 UNREPEATABLE_STOPS = (StopReason.TIME_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT)
 """After these, the same search may get further another time."""
+TIME_SHARE = 0.03
+"""A small search is made only if it should take at most this share of the estimated time."""
+REPEAT_FACTOR = 3
+"""A long search pauses for small searches whenever its running time has grown by this factor."""
+MAX_COUNT = 1e40
+"""Counts stop growing here, so that 2,000 sends do not overflow."""
 RETRY_FACTOR = 2
 """A search that ran out of time is started again only with this many times the time."""
 
@@ -145,3 +151,22 @@ class SearchSeries(Generic[Outcome]):
         has_other = any(small.sends == sends and small.is_finished for small in self.searches)
         is_forced = wanted in ("histories", "reduced") or (wanted == "states" and has_other)
         return wanted if self.engine == "auto" and is_forced else self.engine
+
+
+def extrapolate_count(counts: Sequence[float], sends: int) -> float:
+    """Extrapolate the count for `sends` sends from the `counts` for 1, 2, ... sends.
+
+    If counts grow like a^k k^b, the ratio of count k to count k - 1 is nearly linear in 1 / k. So the line through the
+    last two ratios gives the later ones. The first ratios fall faster than that, and have rules of their own.
+    """
+    known = len(counts)
+    series = [1.0, *(max(1.0, count) for count in counts)]
+    count, ratio = series[-1], series[-1] / series[-2]
+    power = 2 if known == 3 else 1
+    if known >= 3:
+        slope = (series[-2] / series[-3] - ratio) / ((known - 1) ** -power - known**-power)
+    else:
+        slope = ratio * known**2 / 4
+    for k in range(known + 1, sends + 1):
+        count = min(MAX_COUNT, count * max(1.0, ratio + slope * (k**-power - known**-power)))
+    return count
