@@ -173,6 +173,9 @@ class _EngineRunner:
 
     def run_states(self, problem: Problem, max_states: int | None = None) -> Result:
         """Run the state engine, on about `max_states` global states at most if that is given."""
+        trial = self.series.find(problem.bounds.sends, "states", max_states) if max_states else None
+        if trial and not trial.is_finished and trial.outcome.problem.properties == problem.properties:
+            return trial.result  # a small search begins as a trial for the choice of the engine did
         search, keep = problem.search, "orbits" if problem.search.symmetry else problem.search.keep
         result = explore(
             problem.calls, problem.bounds, problem.properties, search=search.order, keep=keep, seed=search.seed,

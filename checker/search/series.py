@@ -5,7 +5,9 @@ The choice of an engine, the estimate, the largest completed bound and `--sends 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import gc
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from math import inf
 from typing import Generic, Protocol, TypeVar
@@ -15,6 +17,7 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.result import Result
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import PrecedeError
+from precede.checker.support.portable import release_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import StopReason
 
@@ -90,13 +93,19 @@ class SearchSeries(Generic[Outcome]):
         self._run = run
         self._retry_seconds: dict[tuple[int, str], float] = {}
 
-    def search(self, sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> SmallSearch[Outcome]:
-        """Return the search with `sends` sends by `engine`, and run it unless it is known. Raises a PrecedeError."""
+    def find(self, sends: int, engine: str, max_states: int | None) -> SmallSearch[Outcome] | None:
+        """Return an earlier search that makes this one needless; None if there is none."""
         for known in self.searches:
-            is_same = (known.engine, known.max_states) == (engine, limits.states)
+            is_same = (known.engine, known.max_states) == (engine, max_states)
             is_final = is_same and known.result.stop_reason not in UNREPEATABLE_STOPS
             if known.sends == sends and (is_final or (known.is_finished and known.result.engine == engine)):
                 return known
+        return None
+
+    def search(self, sends: int, engine: str, limits: Limits, on_progress: OnProgress) -> SmallSearch[Outcome]:
+        """Return the search with `sends` sends by `engine`, and run it unless it is known. Raises a PrecedeError."""
+        if (known := self.find(sends, engine, limits.states)) is not None:
+            return known
         peaks: dict[str, Progress] = {}
 
         def record(progress: Progress) -> None:
@@ -136,7 +145,8 @@ class SearchSeries(Generic[Outcome]):
                 self._retry_seconds[sends, option] = inf
                 limits = replace(self.limits, seconds=None if left == inf else left, spent=0.0, is_nested=True)
                 try:
-                    small = self.search(sends, option, limits, on_progress)
+                    with _collect_garbage():
+                        small = self.search(sends, option, limits, on_progress)
                 except PrecedeError:
                     if option != "histories":  # which may try calls that no run makes
                         self.failed_sends = sends
@@ -151,6 +161,21 @@ class SearchSeries(Generic[Outcome]):
         has_other = any(small.sends == sends and small.is_finished for small in self.searches)
         is_forced = wanted in ("histories", "reduced") or (wanted == "states" and has_other)
         return wanted if self.engine == "auto" and is_forced else self.engine
+
+
+@contextmanager
+def _collect_garbage() -> Iterator[None]:
+    """Free what the block leaves behind, without visiting the many objects of a paused search."""
+    is_frozen_by_caller = gc.get_freeze_count() > 1000  # Python 3.12 freezes a few hundred by itself
+    if not is_frozen_by_caller:
+        gc.freeze()
+    try:
+        yield
+    finally:
+        if not is_frozen_by_caller:
+            gc.collect()
+            gc.unfreeze()
+        release_memory()
 
 
 def extrapolate_count(counts: Sequence[float], sends: int) -> float:

@@ -81,6 +81,8 @@ def check_replicas(
         except MemoryError:
             monitor.reason = OUT_OF_MEMORY
         monitor.finished = True
+        if monitor.limits.is_nested and on_progress is not None:  # the final counts, for the series of small searches
+            on_progress(Progress(search.states, problem.replicas.answered, 0, 0, monitor.seconds, 0))
     replicas = problem.replicas
     replicas.close()
     # A longer counterexample than the crash may not be the shortest, since the search ended at that length.
