@@ -128,7 +128,7 @@ def pages(tmp_path_factory):
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("name", EXAMPLES)
-def test_a_page_plays_its_run_and_links_each_statement_to_its_step(browser, pages, name):
+def test_a_page_plays_its_run_and_links_each_statement_to_its_step(browser, pages, name, monkeypatch):
     example = EXAMPLES[name]
     assert f'href="{name}.html"' in (pages / "index.html").read_text("utf-8")
     with phone_screen(browser):
@@ -140,3 +140,5 @@ def test_a_page_plays_its_run_and_links_each_statement_to_its_step(browser, page
         assert not overflows(browser, "html") and console_messages(browser) == []
     script = find(browser, ".lesson-card a")[0].get_dom_attribute("href")
     assert (pages / script).read_text("utf-8") == example.scenario.text
+    monkeypatch.chdir(pages)
+    assert run_command(text(browser, ".lesson-card code").split()[1:]) == (12 if name == "ks-figure-1" else 0)

@@ -22,9 +22,12 @@ def render_examples() -> Iterator[tuple[str, str]]:
     cards = []
     for example in load_examples():
         trace, page, script = example.record(), f"{example.name}.html", f"{example.scenario.name}.txt"
-        texts = {name: getattr(example, name) for name in ("intro", "stated", "chosen", "model")}
+        texts = {name: getattr(example, name) for name in ("intro", "stated", "chosen")}
+        command = f"precede check {example.model} --scenario {script}"
+        if trace.violation:  # by default, only the properties that the model claims are checked
+            command += f" --property {trace.violation.property}"
         document = build_document(trace, example.title, ahead=MAX_BRANCH_STATES)
-        document["example"] = texts | {"script": script, "index": TITLE}
+        document["example"] = texts | {"script": script, "command": command, "index": TITLE}
         yield page, render_page([document], example.title, "example.js")
         yield script, example.scenario.text
         cards.append(

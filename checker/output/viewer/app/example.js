@@ -21,7 +21,7 @@ function statements() {
     html("h2", {}, "What the paper states"),
     html("ul", { class: "story" }, stated),
     fold("chosen", "What its text leaves open", html("ul", { class: "story" }, example.chosen.map((text) => html("li", {}, text))), true),
-    note("To check every run of ", html("a", { href: example.script }, "this scenario"), ": ", html("code", {}, `precede check ${example.model} --scenario ${example.script}`)),
+    note("To check every run of ", html("a", { href: example.script }, "this scenario"), ": ", html("code", {}, example.command)),
   ];
 }
 
