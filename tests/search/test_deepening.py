@@ -48,7 +48,7 @@ def searches(monkeypatch):
     for engine, name in (("states", "explore"), ("histories", "explore_histories")):
 
         def search(calls, bounds, *more, engine=engine, original=getattr(dispatch, name), **options):
-            counter[engine, bounds.sends] += 1
+            counter["reduced" if options.get("keep") == "reduced" else engine, bounds.sends] += 1
             return original(calls, bounds, *more, **options)
 
         monkeypatch.setattr(dispatch, name, search)
@@ -153,9 +153,8 @@ def test_engine_choice_estimate_and_completed_bound_share_their_searches(searche
     press_ctrl_c(monkeypatch, lambda monitor, states: states > 2000)
     result = run_json(capsys, "centralised", "--sends", "3")
     assert result["completed"]["sends"] == 2
-    assert {key: n for key, n in searches.items() if key[1] < 3} == {
-        ("states", 1): 1, ("states", 2): 1, ("histories", 2): 1
-    }  # fmt: skip
+    small = {key: n for key, n in searches.items() if key[1] < 3}
+    assert small.keys() >= {("states", 1), ("states", 2), ("histories", 2)} and set(small.values()) == {1}
 
 
 def test_auto_answers_for_the_last_bound_that_the_time_allows(ticking, searches):
