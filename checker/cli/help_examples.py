@@ -40,7 +40,6 @@ EXAMPLES = {
     "bench": {
         "bench --case own-model": "one case of the suite",
         "bench rst ks": "compare with TLC and SPIN",
-        "bench rst --sends 1..4": "how the time grows with the bound",
     },
     "ablate": {
         "ablate rst --sends 2": "what is each step needed for?",
