@@ -17,10 +17,12 @@ from precede.checker.core.bounds import CHANNELS, MAX_PROCESSES, MAX_SENDS, Chan
 from precede.checker.core.problem import (
     DEFAULT_PROCESSES,
     DEFAULT_RUNS,
+    DEFAULT_SENDS,
     DEFAULT_STARVATION_SENDS,
     DEFAULT_STEPS,
     MAX_STEPS,
     MAX_Z3_PROCESSES,
+    SMALLER_DEFAULT_SENDS,
     Problem,
     SearchOptions,
 )
@@ -155,6 +157,15 @@ class CheckOptions(ProblemOptions):
         return MAX_SENDS if self.sends == "auto" else self.sends
 
     @property
+    def smaller_default_sends(self) -> int | None:
+        """The model's own default of `sends`, if it has one and no option sets the bound; else None."""
+        bound = self.sends, self.processes, self.sends_per_process, self.dests, self.groups, self.scenario
+        is_default = all(value is None for value in bound) and "TotalOrder" not in self.properties
+        is_exhaustive = self.mode is Mode.EXPLORE and self.search != "random"
+        is_named = isinstance(self.model, str)
+        return SMALLER_DEFAULT_SENDS.get(str(self.model)) if is_named and is_default and is_exhaustive else None
+
+    @property
     def max_steps(self) -> int:
         """The length of the runs that Z3 searches."""
         return self.steps or DEFAULT_STEPS
@@ -205,7 +216,9 @@ class CheckOptions(ProblemOptions):
         if model is None or (self.program is not None and self.model is not None):
             raise UsageError('give either a model, as in check("ks"), or a program, as in check(program="node a.js")')
         mode = self.mode
-        default_sends = {Mode.SILENCE: DEFAULT_STARVATION_SENDS, Mode.Z3: self.max_steps}.get(mode)
+        default_sends = {Mode.SILENCE: DEFAULT_STARVATION_SENDS, Mode.Z3: self.max_steps}.get(
+            mode, self.smaller_default_sends
+        )
         # Delivery stands in for the model's own claims, which could raise the default number of processes.
         properties = ("Delivery",) if mode is Mode.SILENCE else self.properties
         sends = default_sends if self.sends is None else self.fixed_sends
@@ -258,6 +271,9 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
     with copy.calls.program or nullcontext():
         outcome = check_with_smaller_bounds(lambda watch: check_problem(problem, watch, series), series, on_progress)
         outcome = replace(outcome, verbose=options.verbose)
+        if sends := options.smaller_default_sends:
+            note = f"this model's default is {sends} sends, since {DEFAULT_SENDS} take too long; --sends sets another"
+            outcome = replace(outcome, result=replace(outcome.result, notes=(*outcome.result.notes, note)))
         if (program := problem.calls.program) is not None:
             _ = outcome.trace  # recording it may need the copy
             if outcome.result.completed is not None and outcome.result.verdict != "violated":

@@ -97,7 +97,7 @@ for option in check.params:
         option.type = Sends()
         option.help = (
             f"Sends in the whole run, at most; auto goes as far as the limits allow, by default for {AUTO_SECONDS} s.  "
-            f"[default: {DEFAULT_SENDS}; for TotalOrder 2]"
+            f"[default: {DEFAULT_SENDS}; for TotalOrder 2; see also `precede list MODEL`]"
         )
 
 

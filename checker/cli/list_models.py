@@ -6,6 +6,7 @@ from typing import Any
 
 import click
 
+from precede.checker.core.problem import DEFAULT_SENDS, SMALLER_DEFAULT_SENDS, TOTAL_ORDER_SENDS
 from precede.checker.support.formats import LIST
 from . import completion
 from .options import STDOUT, json_option, probe_targets, write_json
@@ -31,7 +32,9 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
         if names:
             lines = [line for entry in described for line in _format_entry(entry)]
         else:
-            lines = format_table([(entry["name"], entry["load"], entry["title"]) for entry in described], indent=0)
+            lines = format_table(
+                [(entry["name"], entry["load"], _format_title(entry)) for entry in described], indent=0
+            )
         for line in lines:
             out.print(line)
 
@@ -50,6 +53,9 @@ def _describe_model(name: str, model: Any) -> dict[str, Any]:
         "channel": model.channel,
         "size": model.size,
         "checked": list(model.claims),
+        "default_sends": TOTAL_ORDER_SENDS
+        if "TotalOrder" in model.claims
+        else SMALLER_DEFAULT_SENDS.get(name, DEFAULT_SENDS),
         "parameters": {
             key: {"description": parameter.description, "default": _default_to_json(field.default)}
             for key, (field, parameter) in model.parameters().items()
@@ -67,6 +73,12 @@ def _default_to_json(value: Any) -> Any:
     return [sorted(part) for part in value] if isinstance(value, tuple) else value
 
 
+def _format_title(entry: dict[str, Any]) -> str:
+    """Return a model's title, with its default bound if that is smaller than usual."""
+    sends = entry["default_sends"]
+    return f"{entry['title']} [default: {sends} sends]" if sends < DEFAULT_SENDS else str(entry["title"])
+
+
 def _format_entry(entry: dict[str, Any]) -> list[Any]:
     """Return the lines of rich text that describe one model."""
     from rich.text import Text
@@ -75,9 +87,10 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
 
     title = f"   {entry['title']}" if entry["title"] else ""
     lines = [Text(entry["name"], style="bold").append(title, style="not bold")]
+    checked = f"{', '.join(entry['checked'])}, by default with {entry['default_sends']} sends"
     keys = ("source", "status", "assumes", "load", "channel", "size")
     lines += format_table([(key, entry[key]) for key in keys if entry[key]])
-    lines += format_table([("checked", ", ".join(entry["checked"])), ("claims", ", ".join(entry["claims"]) or "none")])
+    lines += format_table([("checked", checked), ("claims", ", ".join(entry["claims"]) or "none")])
     for key, parameter in entry["parameters"].items():
         default = "none" if parameter["default"] == [] else parameter["default"]
         lines += format_table([(f"--set {key}", f"{parameter['description']} (default {default})")])

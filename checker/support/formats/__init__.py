@@ -157,6 +157,7 @@ LIST = Format(
         "models[].channel": "the weakest channel it is made for",
         "models[].size": "the size of its control information",
         "models[].checked": "the properties that are checked unless others are named",
+        "models[].default_sends": "the sends of `precede check` unless an option sets the bound",
         "models[].parameters": "by name, for --set",
         "models[].parameters.*.description": "what it means",
         "models[].parameters.*.default": "its value unless it is set: an integer, or sets of processes as lists",
