@@ -14,7 +14,6 @@ States are integer vectors (`row`) in two stores, the `halves`: state 2 i is ent
 
 from __future__ import annotations
 
-from collections import Counter
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -137,8 +136,11 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
     _, component = find_strong_components(len(nodes), sources[inner], targets)
     inside = np.zeros(len(edges.source), bool)
     inside[inner] = component[sources[inner]] == component[targets]
+    _check_limits(search)
+    if not (fair := find_fair_components(component, sources, inside, edges.duty)):
+        return None
     representative = nodes[np.unique(component, return_index=True)[1]]
-    for chosen in find_fair_components(component, sources, inside, edges.duty):
+    for chosen in fair:
         number = representative[chosen]
         row = halves[number & 1].row[number >> 1]
         if bit is None or len(search.monitor.global_monitor.find_violations(bit, row[None])):
@@ -190,22 +192,29 @@ def find_fair_components(component: Array, sources: Array, inside: Array, duty: 
     `component` has an entry for each node. The other arrays have one for each edge: its source node, whether it stays
     inside its component, and its obligation. The receipts of `losses` packets are excused.
     """
-    cyclic = np.unique(component[sources[inside]])
-    if not len(cyclic):
+    if not inside.any():
         return []
     sizes = np.bincount(component)
     has_cycle = np.zeros(len(sizes), bool)
-    has_cycle[cyclic] = True
+    has_cycle[component[sources[inside]]] = True
     owed = (duty != 0) & has_cycle[component[sources]]
-    enabled = np.unique(np.stack([sources[owed], duty[owed]], axis=1), axis=0)
-    per, counts = np.unique(np.stack([component[enabled[:, 0]], enabled[:, 1]], axis=1), axis=0, return_counts=True)
-    always = per[counts == sizes[per[:, 0]]] if len(per) else per
-    done = {tuple(pair) for pair in np.stack([component[sources[inside & owed]], duty[inside & owed]], axis=1).tolist()}
-    neglected: Counter[int] = Counter()
-    for chosen, owed_duty in always.tolist():
-        if (chosen, owed_duty) not in done:
-            neglected[chosen] += 1 if owed_duty > 0 else losses + 1
-    return [int(c) for c in cyclic.tolist() if neglected[c] <= losses]
+    lowest = int(duty.min())
+    span = int(duty.max()) - lowest + 1  # a pair with an obligation is one integer, which sorts much faster
+    enabled = sources[owed].astype(np.int64) * span + (duty[owed] - lowest)
+    node, code = np.divmod(_count_values(enabled)[0], span)
+    pairs, counts = _count_values(component[node].astype(np.int64) * span + code)
+    node, code = np.divmod(enabled[inside[owed]], span)
+    is_neglected = counts == sizes[pairs // span]
+    is_neglected[np.searchsorted(pairs, np.sort(component[node].astype(np.int64) * span + code))] = False
+    chosen, code = np.divmod(pairs[is_neglected], span)
+    neglected = np.bincount(chosen, np.where(code + lowest > 0, 1, losses + 1), len(sizes))
+    fair: list[int] = np.flatnonzero(has_cycle & (neglected <= losses)).tolist()
+    return fair
+
+
+def _count_values(values: Array) -> tuple[Array, Array]:
+    """Return the distinct values in ascending order, and how often each occurs."""
+    return np.unique(values, return_counts=True)  # with counts NumPy sorts, and does not use its slower hash table
 
 
 def find_fair_cycle(
