@@ -18,6 +18,8 @@ from .causal_pasts import is_deliverable, is_delivered
 from .local_steps import RECEIVING, REQUESTED, SENDING, UNKNOWN, WAITS, WAITS_NEEDLESSLY, is_addressed
 from .tables import CRASHED_ID, find_slot, pair_key
 
+NEGATIVE_INDICES = False
+
 # mypy: disable-error-code="no-untyped-def"
 
 

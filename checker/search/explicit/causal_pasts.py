@@ -19,6 +19,8 @@ from precede.checker.support.native.kernels import inlined, kernel
 from .abstraction_levels import find_representative
 from .tables import mix
 
+NEGATIVE_INDICES = False
+
 MULTI_DEPENDENCY = 1 << 30
 """A flag: the other bits of the dependency are a mask of event numbers (see `histories.applicability`)."""
 

@@ -19,6 +19,8 @@ from .local_steps import UNKNOWN
 from .protocol_tables import OPTIONAL
 from .tables import CRASHED_ID, Array, find_slot, mix, pair_key
 
+NEGATIVE_INDICES = False
+
 UNORDERED = 0
 FIFO = 1
 FIFO_DELIVERY = 2
@@ -117,6 +119,21 @@ def prefetch_look_ups(row, system, locals, to, known_steps):
         place = mix(np.uint64(0), pair_key(row[to[packet]], packet)) & mask
         prefetch(known_steps.keys, place)
         prefetch(known_steps.values, place)
+
+
+@inlined
+def prefetch_steps(row, system, to, known_steps, steps):
+    """Start loading the steps that probably receive the packets of this state. Call `prefetch_look_ups` earlier."""
+    mask = np.uint64(len(known_steps.keys) - 1)
+    for index in range(system.head, len(row)):
+        packet = row[index]
+        if packet == 0:
+            break
+        step = known_steps.values[mix(np.uint64(0), pair_key(row[to[packet]], packet)) & mask]
+        prefetch(steps.next, step)
+        prefetch(steps.length, step)
+        prefetch(steps.flags, step)
+        prefetch(steps.alternative, step)
 
 
 @kernel

@@ -15,6 +15,8 @@ from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import is_delivered
 from .tables import mix
 
+NEGATIVE_INDICES = False
+
 
 @kernel
 def intern_held(held, event, rest):

@@ -17,6 +17,8 @@ from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import is_deliverable, past_of_deliveries
 from .message_lookup import matches_id
 
+NEGATIVE_INDICES = False
+
 CAUSAL_ORDER = 1
 NEEDLESS_DELAY = 2
 DEADLOCK = 4

@@ -52,6 +52,8 @@ from .protocol_tables import (
 )
 from .tables import CRASHED_ID, Array
 
+NEGATIVE_INDICES = False
+
 WAITS = -1
 WAITS_NEEDLESSLY = -2
 """Stored in place of a step number when the model makes a packet wait."""

@@ -20,6 +20,8 @@ from precede.checker.support.native.kernels import inlined, kernel
 from .local_checks import NEEDLESS_DELAY
 from .tables import Array, mix
 
+NEGATIVE_INDICES = False
+
 FAULT_BITS = 7
 """The number of bits for each fault counter: duplicates, losses, crashes, restarts."""
 
@@ -63,10 +65,9 @@ def hash_state(row, head):
     """Return the hash of a whole state vector; it does not depend on the order of the packets."""
     total = np.uint64(0)
     for index in range(len(row)):
-        if index < head:
-            total += hash_item(index, row[index])
-        elif row[index] != 0:
-            total += hash_item(head, row[index])
+        if index >= head and row[index] == 0:
+            break
+        total += hash_item(min(index, head), row[index])
     return total
 
 
@@ -126,8 +127,7 @@ def insert_packet(row, head, queued, channels, packet):
 @kernel
 def remove_packet(row, index):
     """Remove the packet at this index from the state vector."""
-    for place in range(index, len(row) - 1):
-        row[place] = row[place + 1]
+    row[index : len(row) - 1] = row[index + 1 :]
     row[len(row) - 1] = 0
 
 
@@ -193,8 +193,7 @@ def use_fault(row, system, kind):
 def start_successor(row, successors):
     """Copy `row` into the next free entry of `successors`, and return that entry."""
     new = successors.row[successors.size[0]]
-    for place in range(len(row)):
-        new[place] = row[place]
+    new[:] = row
     return new
 
 

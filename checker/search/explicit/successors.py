@@ -36,6 +36,7 @@ from .enabled_actions import (
     look_up_receives,
     look_up_sends,
     prefetch_look_ups,
+    prefetch_steps,
     scenario_allows,
     select_receives,
 )
@@ -61,7 +62,12 @@ from .state_vectors import (
 )
 from .tables import CRASHED_ID
 
+NEGATIVE_INDICES = False
+
 MAX_ALTERNATIVES = 1024
+
+CACHED_SLOTS = 1 << 14
+"""Up to this size, the map of receipts stays in the processor's cache, and prefetching would only cost time."""
 
 TOO_MANY_ALTERNATIVES = 1 << 30
 """In `MissingSteps.length`: a rendezvous has more than `MAX_ALTERNATIVES` combinations."""
@@ -86,13 +92,8 @@ def add_receives(
         alternative = 0
         while step >= 0:
             action = (first + 3 * index) * MAX_ALTERNATIVES + alternative
-            # inlined by hand, since a call passes every array of every table
-            new = successors.row[successors.size[0]]
-            for place in range(system.head + index):
-                new[place] = row[place]
-            for place in range(system.head + index, len(row) - 1):
-                new[place] = row[place + 1]
-            new[len(row) - 1] = 0
+            new = start_successor(row, successors)
+            remove_packet(new, system.head + index)
             process = packets.to[packet]
             after = steps.next[step]
             new[process] = after
@@ -203,9 +204,7 @@ def add_sends(
             alternative = 0
             while step >= 0:
                 action = (process * system.width + choice) * MAX_ALTERNATIVES + alternative
-                new = successors.row[successors.size[0]]
-                for place in range(len(row)):
-                    new[place] = row[place]
+                new = start_successor(row, successors)
                 after = steps.next[step]
                 new[process] = after
                 mark_reached(locals.reached, after)
@@ -320,10 +319,6 @@ def expand_state(
         return False
     first = successors.size[0]
     for index in range(count):
-        prefetch(steps.next, scratch.status[index])
-        prefetch(steps.length, scratch.status[index])
-        prefetch(steps.flags, scratch.status[index])
-        prefetch(steps.alternative, scratch.status[index])
         if scratch.status[index] == WAITS_NEEDLESSLY:
             record_bits(found, NEEDLESS_DELAY, number, -1)
     if not system.direct:
@@ -368,11 +363,15 @@ def expand_states(
 
     The states lie in two arrays, so that two threads can store them: state 2 i is even[i], and 2 i + 1 is odd[i].
     """
+    is_cached = len(known_steps.keys) <= CACHED_SLOTS
     for place in range(begin, end):
-        later = numbers[min(place + 12, end - 1)]
+        later = numbers[min(place + 16, end - 1)]
         prefetch(even if later & 1 == 0 else odd, later >> 1)
-        soon = numbers[min(place + 4, end - 1)]
-        prefetch_look_ups(even[soon >> 1] if soon & 1 == 0 else odd[soon >> 1], system, locals, packets.to, known_steps)
+        if not is_cached:
+            soon = numbers[min(place + 8, end - 1)]
+            prefetch_look_ups((even if soon & 1 == 0 else odd)[soon >> 1], system, locals, packets.to, known_steps)
+            soon = numbers[min(place + 3, end - 1)]
+            prefetch_steps((even if soon & 1 == 0 else odd)[soon >> 1], system, packets.to, known_steps, steps)
         number = numbers[place]
         row = even[number >> 1] if number & 1 == 0 else odd[number >> 1]
         if not expand_state(

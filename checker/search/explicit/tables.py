@@ -16,6 +16,8 @@ from numpy.typing import NDArray
 
 from precede.checker.support.native.kernels import kernel
 
+NEGATIVE_INDICES = False
+
 Array = NDArray[Any]
 MAX_LOAD = 0.6
 

@@ -20,6 +20,8 @@ from .state_vectors import hash_state
 from .successors import expand_state
 from .tables import MAX_LOAD, Array, StateStore, mix
 
+NEGATIVE_INDICES = False
+
 PREFETCH_DISTANCE = 12
 """How many successors ahead a kernel starts to load what it will need."""
 DEFERRED = -1
@@ -111,8 +113,7 @@ def insert_state(rows, row, hash, parent, action):
         return False
     new = rows.size[0]
     rows.table[slot] = make_entry(hash, new)
-    for index in range(len(row)):
-        rows.row[new, index] = row[index]
+    rows.row[new] = row
     rows.parent[new] = parent
     rows.action[new] = action
     rows.size[0] = new + 1
@@ -226,8 +227,7 @@ def store_claimed(rows, new, successors, starts, sizes, claims, own):
             index = np.int64(own[place])
             rows.table[claims[index] - 1] = make_entry(successors.hash[index], new)
             claims[index] = 0
-            for item in range(rows.row.shape[1]):
-                rows.row[new, item] = successors.row[index, item]
+            rows.row[new] = successors.row[index]
             rows.parent[new] = successors.parent[index]
             rows.action[new] = successors.action[index]
             new += 1

@@ -99,6 +99,7 @@ DECLARATIONS = """
 declare double @log1p(double) nounwind
 declare double @llvm.pow.f64(double, double)
 declare double @llvm.fabs.f64(double)
+declare void @llvm.memmove.p0.p0.i64(ptr, ptr, i64, i1)
 declare void @llvm.prefetch.p0(ptr, i32, i32, i32)
 !0 = !{}
 """
@@ -188,6 +189,8 @@ def _as_number(value: Value) -> Number:
 
 class Builder:
     """Appends instructions to the basic blocks of one function. A block is a list of lines; the first is its label."""
+
+    has_negative_indices = True
 
     def __init__(self) -> None:
         self._numbers = count()
@@ -350,7 +353,7 @@ class Builder:
         """Return an index as counted from the start."""
         if _as_number(index).kind not in "iu":
             raise Unsupported("an index that is not an integer")
-        if index.type != INT or index.register.isdigit():
+        if index.type != INT or index.register.isdigit() or not self.has_negative_indices:
             return self.convert(index, INT)
         is_negative = self.compare("Lt", index, constant(0))
         return self.binary("Add", index, self.select(is_negative, length, constant(0)))
@@ -407,6 +410,14 @@ class Builder:
         elif element.bits < 64:
             register = self.emit(f"trunc i64 {register} to {element.stored}")
         self.block.append(f"store {element.stored} {register}, ptr {view.register}")
+
+    def copy(self, view: Value, source: Value) -> None:
+        """Copy an array of one dimension to a view of the same type and length. They may overlap."""
+        if view.type != source.type or not isinstance(view.type, Array) or view.type.dimensions != 1:
+            raise Unsupported("an assignment of an array to something other than a row of its type")
+        size = self.binary("Mult", self.length(view), constant(max(1, view.type.element.bits // 8)))
+        arguments = f"ptr {view.registers[0]}, ptr {source.registers[0]}, i64 {size.register}, i1 false"
+        self.block.append(f"call void @llvm.memmove.p0.p0.i64({arguments})")
 
     def prefetch(self, array: Value, index: Value) -> Value:
         """Start loading a row or element of an array into the processor's cache."""

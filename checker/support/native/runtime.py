@@ -98,6 +98,8 @@ class Kernel:
         """
         self.function = function
         self.inlined = inlined
+        self.has_negative_indices = bool(function.__globals__.get("NEGATIVE_INDICES", True))
+        """Whether an index may count from the end. A module that sets `NEGATIVE_INDICES = False` gets faster code."""
         self.source = _read_source(function.__code__.co_filename)
         """The lines of the function's file, as they were when the function was defined."""
         self.entries: dict[ArgumentTypes, LoadedKernel] = {}

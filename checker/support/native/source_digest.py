@@ -123,7 +123,7 @@ def _digest_input(kernel: Kernel) -> bytes:
         end = next((i for i in range(first + 1, len(lines)) if lines[i].startswith(_TOP_LEVEL)), len(lines))
         text = "\n".join(filter(None, lines[:end])).encode()
     named = [f"{name} = {_describe_value(value)}" for name, value in _referenced_values(kernel)]
-    return "\n".join([kernel.name, str(kernel.inlined), *named, ""]).encode() + text
+    return "\n".join([kernel.name, f"{kernel.inlined} {kernel.has_negative_indices}", *named, ""]).encode() + text
 
 
 def _describe_value(value: Any) -> str:

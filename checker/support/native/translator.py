@@ -124,6 +124,7 @@ class _Translator(Builder):
     def __init__(self, module: Module, kernel: Kernel) -> None:
         super().__init__()
         self.module, self.kernel = module, kernel
+        self.has_negative_indices = kernel.has_negative_indices
         self.variables: Variables = {}
         self.exits: dict[type, list[Edge]] = {ast.Return: [], ast.Break: [], ast.Continue: []}
 
@@ -320,7 +321,9 @@ class _Translator(Builder):
                     self.assign(part, item)
             case ast.Subscript(array, index):
                 view = self.locate(self.evaluate(array), index)
-                if isinstance(view.type, Array) and view.type.dimensions:
+                if isinstance(value.type, Array):
+                    self.copy(view, value)
+                elif isinstance(view.type, Array) and view.type.dimensions:
                     self.module.call(self, _FILL, [self.flatten(view), value])
                 else:
                     self.store(view, value)
