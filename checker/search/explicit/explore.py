@@ -41,6 +41,7 @@ from .local_checks import DEADLOCK
 from .process_symmetry import SymmetrySearch
 from .property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .random_walks import RandomWalks
+from .reduced_cycles import is_acyclic
 from .reduced_search import ReducedSearch
 from .search import CycleFinder, Search, record_early_stop
 from .state_space import StateSpace, retry_with_forwarding
@@ -110,6 +111,8 @@ def explore(
         watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
         lassos = {}
         try:
+            if finders and isinstance(run, BreadthFirstSearch | DepthFirstSearch) and not space.graded:
+                finders = {} if is_acyclic(space) else finders
             for name, find in finders.items():
                 lassos[name] = run.search_lasso(find)
         except (Aborted, MemoryError):

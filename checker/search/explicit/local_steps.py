@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from precede.checker.support.native.kernels import inlined, kernel
+from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from .causal_pasts import (
     has_happened,
     intern_past,
@@ -279,6 +279,35 @@ def intern_start(model, process, pasts, sends, locals, rules, state_facts):
     return local
 
 
+@inlined
+def prefetch_past(pasts, past):
+    """Start loading a causal past."""
+    prefetch(pasts.owner, past)
+    prefetch(pasts.timeline, past)
+    prefetch(pasts.newest, past)
+    prefetch(pasts.own, past)
+    prefetch(pasts.known, past)
+    prefetch(pasts.cover, past)
+
+
+@inlined
+def prefetch_work(work, soon, later, pasts, sends, locals):
+    """Start loading the local state and send event of the entry `later`, and the pasts of the entry `soon`."""
+    local, event = work.local[later], work.hand[later]
+    prefetch(locals.past, local)
+    prefetch(locals.held, local)
+    prefetch(locals.earlier, local)
+    prefetch(sends.past, event)
+    prefetch(sends.dests, event)
+    prefetch(sends.sender, event)
+    prefetch(sends.number, event)
+    prefetch(sends.earlier, event)
+    prefetch(sends.before, event)
+    prefetch(sends.known_as, event)
+    prefetch_past(pasts, locals.past[work.local[soon]])
+    prefetch_past(pasts, sends.past[work.hand[soon]])
+
+
 @kernel
 def build_steps(
     work, incoming, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
@@ -289,6 +318,7 @@ def build_steps(
     `incoming` is empty, or has for each entry the list of the messages that the received packet carries.
     """
     for index in range(begin, end):
+        prefetch_work(work, min(index + 3, end - 1), min(index + 6, end - 1), pasts, sends, locals)
         answer = work.answer[index]
         if answer < 0:
             continue

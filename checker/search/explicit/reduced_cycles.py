@@ -13,6 +13,9 @@ from .protocol_tables import OPTIONAL
 from .reduced_successors import ABSORBED, TAKEN, StepEdges, StepUses
 from .state_space import StateSpace
 
+MAX_ROUNDS = 200
+"""`may_have_cycle` gives up after this many rounds. Each removes the ends of all chains of steps."""
+
 
 def may_have_cycle(space: StateSpace, uses: StepUses) -> bool:
     """Return whether some of the used local steps could be repeated for ever.
@@ -20,7 +23,9 @@ def may_have_cycle(space: StateSpace, uses: StepUses) -> bool:
     On a cycle each process returns to its local state, and each packet that is received is also transmitted.
     """
     table, steps = space.steps, np.flatnonzero(uses.how & (TAKEN | ABSORBED))
-    while len(steps):
+    for _ in range(MAX_ROUNDS):
+        if not len(steps):
+            return False
         before, after, lengths = uses.local[steps], table.next[steps], table.length[steps]
         moves = before != after
         items = np.repeat(table.first[steps] - np.cumsum(lengths) + lengths, lengths) + np.arange(lengths.sum())
@@ -29,7 +34,26 @@ def may_have_cycle(space: StateSpace, uses: StepUses) -> bool:
         if is_kept.all():
             return True
         steps = steps[is_kept]
-    return False
+    return True
+
+
+def is_acyclic(space: StateSpace) -> bool:
+    """Return whether the computed local steps show that the state graph has no cycle. False means that it may."""
+    if space.system.has_joint:
+        return False
+    size, known = int(space.steps.size[0]), space.known_steps
+    uses = StepUses._make((*np.zeros((3, size), np.int32), space.steps.size))
+    receipts = (known.keys != 0) & (known.values >= 0)
+    keys, internal = known.keys[receipts].astype(np.int64), space.locals.internal[: space.locals.size[0]]
+    movers = np.flatnonzero(internal >= 0)
+    steps = np.concatenate([known.values[receipts], internal[movers]])
+    before = np.concatenate([(keys >> 32) - 1, movers])  # see `pair_key`
+    packets = np.concatenate([keys & 0xFFFFFFFF, np.zeros_like(movers)])
+    while len(steps):
+        uses.how[steps], uses.local[steps], uses.packet[steps] = TAKEN, before, packets
+        more = space.steps.alternative[steps] >= 0
+        steps, before, packets = steps[more] + 1, before[more], packets[more]
+    return not may_have_cycle(space, uses)
 
 
 def has_fair_component(space: StateSpace, uses: StepUses, edges: StepEdges, states: int) -> bool:
