@@ -6,10 +6,13 @@ import dis
 import inspect
 import sys
 from collections.abc import Iterable, Iterator
-from types import CodeType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 CONSTRUCTORS = ("__init__", "__new__", "__post_init__")
+
+original_code: dict[FunctionType, CodeType] = {}
+"""The own code of the functions that now run with probes (`model_calls.single_calls`)."""
 
 
 def reachable_code(members: Iterable[Any], excluded: Any = None) -> Iterator[CodeType]:

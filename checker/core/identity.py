@@ -22,7 +22,7 @@ from functools import cached_property
 from gc import get_referents
 from itertools import chain
 from pickle import PicklingError
-from types import BuiltinFunctionType, CellType, FunctionType, MemberDescriptorType, ModuleType, NoneType
+from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MemberDescriptorType, ModuleType, NoneType
 from typing import Any, TypeVar
 
 from .bytecode import is_assigned_once
@@ -68,6 +68,8 @@ class Shape:
 
 pinned: dict[int, Any] = {}
 """Mutable objects that stand for themselves, by address: those of a model's globals that a state holds."""
+held_code: set[CodeType] = set()
+"""The code of the inner functions and lambdas that states and packets have held."""
 
 
 def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
@@ -84,8 +86,8 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
     if value_type is bool:
         return _TRUE if value else _FALSE
     address = id(value)
-    cached = _form_cache.get(address)
-    if cached is not None:
+    cached = _form_cache.get(address) or (_mutables is None and _snapshot_forms.get(address))
+    if cached:
         return cached[0]
     changeable_before = _changeable_count
     if value_type is tuple or value_type is frozenset:
@@ -132,11 +134,22 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
 
 def freeze_snapshot(value: Any) -> Hashable:
     """Like `freeze`, for a state or packet that no model can reach. It never changes, so its form is cached."""
-    if (cached := _snapshot_forms.get(id(value))) is None:
-        if len(_snapshot_forms) >= MAX_CACHED_SNAPSHOTS:
-            _snapshot_forms.clear()
-        cached = _snapshot_forms[id(value)] = freeze(value), value
-    return cached[0]
+    if cached := _snapshot_forms.get(id(value)):
+        return cached[0]
+    remember_form(value, form := freeze(value))
+    return form
+
+
+def remember_form(snapshot: Any, form: Hashable) -> None:
+    """Cache the canonical form of a state or packet that no model can reach, for `freeze` and `freeze_snapshot`."""
+    if len(_snapshot_forms) >= MAX_CACHED_SNAPSHOTS:
+        _snapshot_forms.clear()
+    _snapshot_forms[id(snapshot)] = form, snapshot
+
+
+def clear_form_cache() -> None:
+    """Forget which values are deeply immutable. Call this after setting `Shape.may_change`."""
+    _form_cache.clear()
 
 
 def _freeze_with_aliases(value: Any, numbers: dict[int, tuple[int, Any]]) -> Hashable:
@@ -361,6 +374,7 @@ def _split_function(function: FunctionType) -> Sequence[Any]:
     """Split a function that another one defines, such as the factory of a defaultdict: each call makes a new one."""
     if "<locals>" not in function.__code__.co_qualname:
         return (_Reference(function),)
+    held_code.add(function.__code__)
     code, namespace = _Reference(function.__code__), _Reference(function.__globals__)
     variables = function.__defaults__, function.__kwdefaults__, vars(function) or None, function.__closure__
     return code, namespace, *variables

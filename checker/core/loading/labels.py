@@ -91,13 +91,19 @@ def instrument(source: str, filename: str) -> tuple[CodeType, ModuleLabels]:
 @cache
 def _instrument_cached(source: str, filename: str) -> tuple[CodeType, ModuleLabels]:
     """The cached part of `instrument`. Callers must copy the marks before using them."""
-    tree = ast.parse(source, filename)
-    labels = ModuleLabels()
-    _Instrumenter(_find_labels(source), labels).instrument_body(tree.body, owner=None, in_function=False)
-    ast.fix_missing_locations(tree)
+    tree, labels = parse_with_marks(source, filename)
     return compile(tree, filename, "exec", dont_inherit=True), labels
 
 
+def parse_with_marks(source: str, filename: str) -> tuple[ast.Module, ModuleLabels]:
+    """Return the syntax tree that `instrument` compiles. Inserted statements have the attribute `measures_coverage`."""
+    tree = ast.parse(source, filename)
+    labels = ModuleLabels()
+    _Instrumenter(_find_labels(source), labels).instrument_body(tree.body, owner=None, in_function=False)
+    return tree, labels
+
+
+@cache
 def _find_labels(source: str) -> dict[int, str]:
     """Return the labels in trailing comments, by line number."""
     labels = {}
@@ -113,7 +119,7 @@ class _Instrumenter:
     """Inserts the code that sets marks into a syntax tree."""
 
     def __init__(self, comments: dict[int, str], labels: ModuleLabels) -> None:
-        self.comments = comments
+        self.comments = dict(comments)
         self.labels = labels
 
     def instrument_body(self, body: list[ast.stmt], owner: str | None, in_function: bool) -> None:
@@ -204,6 +210,7 @@ def _parse_at(text: str, where: ast.stmt) -> list[ast.stmt]:
     """Parse `text` into statements that have the source location of `where`."""
     statements = ast.parse(text).body
     for statement in statements:
+        vars(statement)["measures_coverage"] = True
         for node in ast.walk(statement):
             ast.copy_location(node, where)
     return statements

@@ -1,13 +1,15 @@
 """The checker's only way to call a model. Every return value is checked against the contract of precede.models.
 
-A model works on copies (`snapshots`). Calls are repeated, to detect nondeterminism, hidden state and set order. For
-coverage, each call records its *marks*: one flag for each executed statement that is labelled with a step of the paper.
+A model works on copies (`snapshots`). Calls are repeated, to detect nondeterminism, hidden state and set order, unless
+the model's code shows that this is needless (`single_calls`). For coverage, each call records its *marks*: one flag for
+each executed statement that is labelled with a step of the paper.
 A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
 """
 
 from __future__ import annotations
 
 import inspect
+import math
 import traceback
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sized
 from contextlib import contextmanager, suppress
@@ -34,6 +36,8 @@ from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, f
 from ..result import LabelCount
 from .contract import ContractChecker
 from .hidden_state import Call, HiddenStateDetector, find_label_owners
+from .order_probes import seen
+from .reachable import NotAnalysable
 from .set_order import (
     CANONICAL,
     DEPENDS_ON_ORDER,
@@ -47,6 +51,7 @@ from .set_order import (
     behaviour_key,
     orders_to_try,
 )
+from .single_calls import SingleCaller, VariableChanged, remove_patch
 from .snapshots import MAX_ALTERNATIVES, STEP_METHODS, PureModel
 from .values import is_plain
 
@@ -54,7 +59,9 @@ Validated = TypeVar("Validated")
 
 FULLY_CHECKED_CALLS = 250
 FULL_CHECK_INTERVAL = 1024
-"""After the first calls, one in this many calls of a built-in model is fully checked. A user's model always is."""
+"""After the first calls, one in this many is fully checked; all are if the code of a user's model is not analysable."""
+RANDOM_REPETITIONS = 1000
+"""The n-th call that draws from a generator of `random` is repeated this many times, divided by n."""
 
 MAY_CHANGE, HAS_SETS, IS_MUTABLE = 1, 2, 4
 """The traits of an argument, as bits: it is immutable by declaration only; it has sets to reorder; it is mutable."""
@@ -82,7 +89,10 @@ class ModelCalls(ContractChecker):
         self._no_marks = bytes(len(self._marks))
         self._mark_counts: dict[bytes, int] = {}
         self._call_count = 0
-        self._calls_with_sets = 0
+        self._checked_until = FULLY_CHECKED_CALLS if loaded.built_in else math.inf
+        self._is_analysed = loaded.built_in
+        self._single: SingleCaller | None = None
+        self._calls_with_sets = self._random_calls = 0
         self._fills_dict_from_set: str | None = None
         """A method in which the order of a set decides that of a dict. Then no call may depend on a dict's order."""
         self._traits: dict[int, tuple[int, Any]] = {}
@@ -93,6 +103,8 @@ class ModelCalls(ContractChecker):
         if bounds.losses:
             self.model = self._adapt_model_to_losses()
             self._pure = PureModel(self.model)
+        self._is_plainly_direct = self.model.direct and not self.model.semantic
+        self._valid_facts = set()
         self.hooks, self.helpers = find_hooks(self.model)
         self.recovers = "recover" in self.hooks and bounds.crashes > 0 and bounds.restarts > 0
         self.detects_crashes = "peer_crashed" in self.hooks and bounds.crashes > 0
@@ -278,43 +290,74 @@ class ModelCalls(ContractChecker):
         owners = find_label_owners(self.model)
         return self.loaded.labels.counts(self._mark_counts if marks is None else marks, owners)
 
+    @calls_user_code
     def _call(self, method: str, validate: Callable[..., Validated], *arguments: Any) -> Validated:
         """Call the model's `method`, and return its result as validated and normalised by `validate`."""
         if self.program:  # its replies are checked when they are parsed
             return cast(Validated, getattr(self.program, method)(*arguments))
         self._call_count = number = self._call_count + 1
         with user_code_lock:  # models of one module share its marks
-            if not self._is_built_in or number <= FULLY_CHECKED_CALLS or number % FULL_CHECK_INTERVAL == 0:
+            if number <= self._checked_until or not number % FULL_CHECK_INTERVAL:
                 return cast(Validated, self._call_twice(method, validate, arguments))
-            return self._call_once(method, validate, arguments)
+            marks, counts, single = self._marks, self._mark_counts, self._single
+            marks[:] = self._no_marks
+            try:
+                if single:
+                    if self.bounds.restarts and self._hidden_state:
+                        self._hidden_state.clear_cached_messages()
+                    result = single.evaluate(method, arguments)
+                elif (result := getattr(self.model, method)(*arguments)) is not None and type(result) is not Step:
+                    result = _collect_steps(method, result)
+            except BaseException as error:  # the full check explains it
+                raise_if_stop(error)
+                if isinstance(error, VariableChanged):
+                    self._checked_until = math.inf
+                return cast(Validated, self._call_twice(method, validate, arguments))
+            validated = validate(result, *arguments)
+            flags = bytes(marks)
+            counts[flags] = counts.get(flags, 0) + 1
+            if single and seen[0]:
+                validated = self._test_observed_orders(single, method, validate, arguments, validated)
+                marks[:] = flags
+            return validated
 
-    def _call_once(self, method: str, validate: Callable[..., Validated], arguments: tuple[Any, ...]) -> Validated:
-        """Call the model, validate the result, and count the combination of marks that the call set."""
-        marks, counts = self._marks, self._mark_counts
-        marks[:] = self._no_marks
-        result = validate(self._evaluate(method, arguments), *arguments)
-        flags = bytes(marks)
-        counts[flags] = counts.get(flags, 0) + 1
+    def _test_observed_orders(
+        self, single: SingleCaller, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...], result: Any
+    ) -> Any:
+        """Repeat a single call if its probes have seen an order or an address. Return the result to use."""
+        sets, addresses = single.may_depend_on_sets(), single.may_depend_on_addresses()
+        dicts = self._fills_dict_from_set and single.may_depend_on_dicts()
+        if sets and self._traits_of(arguments) & HAS_SETS:
+            result = self._test_set_orders(Call(method, validate, arguments, result))
+            dicts = self._fills_dict_from_set
+        elif addresses:
+            self._require_same_result(Call(method, validate, arguments, result))
+        if dicts:
+            self._require_any_dict_order(Call(method, validate, arguments, result))
         return result
 
     def _call_twice(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
         """Call the model again, to detect nondeterminism, changed arguments, hidden state and a use of set order."""
+        remove_patch()
         if self._hidden_state is None and not self._is_built_in:
             self._hidden_state = HiddenStateDetector(self.model, self._start_all, self._is_repeatable)
-        traits = 0
-        for value in arguments:
-            traits |= (self._traits.get(id(value)) or self._find_traits(value))[0]
+        traits = self._traits_of(arguments)
         if traits & IS_MUTABLE:
             self._pure.is_mutable = True
-        before = [*map(freeze, arguments)] if traits & MAY_CHANGE else None
-        result = self._call_once(method, validate, arguments)
+        before = [freeze(value, []) for value in arguments] if traits & MAY_CHANGE else None
+        generators = self._hidden_state.read_generators() if self._hidden_state else []
+        self._marks[:] = self._no_marks
+        result = validate(self._evaluate(method, arguments), *arguments)
         marks = bytes(self._marks)
-        if before is not None and [*map(freeze, arguments)] != before:
+        self._mark_counts[marks] = self._mark_counts.get(marks, 0) + 1
+        if before is not None and [freeze(value, []) for value in arguments] != before:
             raise self._error(
                 f"{method} changes the state or packet that it is given in a part that is declared immutable, such as "
                 "a tuple or a frozen dataclass: use a plain class, or return a new value"
             )
         call = Call(method, validate, arguments, result)
+        if generators and self._hidden_state and self._hidden_state.read_generators() != generators:
+            self._test_random_call(call)
         if traits & HAS_SETS:
             result = self._test_set_orders(call)
         else:
@@ -323,8 +366,30 @@ class ModelCalls(ContractChecker):
             self._require_any_dict_order(call)
         if self._hidden_state and (dependent := self._hidden_state.find_dependent_call(call)):
             raise self._nondeterminism_error(dependent.method)
+        if self._call_count >= FULLY_CHECKED_CALLS and not self._is_analysed:
+            self._begin_single_calls()
         self._marks[:] = marks
         return result
+
+    def _test_random_call(self, call: Call) -> None:
+        """Repeat a call that has drawn random numbers: often the first times, since two results may agree by chance."""
+        self._random_calls += 1
+        for _ in range(RANDOM_REPETITIONS // self._random_calls):
+            self._require_same_result(call)
+
+    def _begin_single_calls(self) -> None:
+        """Analyse the code of a user's model. Unless that shows repetitions to be needless, keep checking in full."""
+        self._is_analysed = True
+        if self._hidden_state and self._hidden_state.is_unchanged():
+            with suppress(NotAnalysable, RecursionError):
+                self._single, self._checked_until = SingleCaller(self._pure), 0
+                self._calls_with_sets = 0  # the first calls that use an order get all orders, however late they come
+
+    def _traits_of(self, arguments: tuple[Any, ...]) -> int:
+        traits = 0
+        for value in arguments:
+            traits |= (self._traits.get(id(value)) or self._find_traits(value))[0]
+        return traits
 
     def _find_traits(self, value: Any) -> tuple[int, Any]:
         """Compute the traits of an argument, and cache them by its address. Return (flags,

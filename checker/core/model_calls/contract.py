@@ -24,6 +24,9 @@ class ContractChecker:
     model: Model
     bounds: Bounds
     _name: str
+    _is_plainly_direct: bool
+    """Whether the model is direct and not semantic."""
+    _valid_facts: set[Fact]
 
     def _error(self, what: str) -> ModelError:
         return ModelError(f"{self._name}.{what}")
@@ -39,6 +42,8 @@ class ContractChecker:
         """Normalise the result of a model's `method` (None, a `Step`, or several alternatives) to a tuple."""
         if result is None:
             return ()
+        if type(result) is tuple and len(result) == 1 and type(result[0]) is Step:
+            result = result[0]
         if isinstance(result, Step):
             return (result if type(result.delivered) is tuple else self._with_atomic_delivery(method, result),)
         if not isinstance(result, tuple):
@@ -123,6 +128,11 @@ class ContractChecker:
 
     def _check_direct_packets(self, packets: Any, message: Message) -> None:
         """Check that a direct model sends `message` unchanged, in exactly one packet to each destination."""
+        sender, _, destinations = message
+        if type(packets) is tuple and len(packets) == len(destinations):
+            intact = {p.to for p in packets if type(p) is Packet and p.message is message and p.sender == sender}
+            if intact == destinations:
+                return
         if not isinstance(packets, tuple) or not all(isinstance(packet, Packet) for packet in packets):
             raise self._error(
                 f"send transmits {_describe(packets)}: give a tuple of Packet(sender, to, message, control), or say "
@@ -155,6 +165,9 @@ class ContractChecker:
     def _validate_receive(self, result: Any, state: State, packet: Packet) -> tuple[Step, ...]:
         if result is None:
             return ()
+        step = result[0] if type(result) is tuple and len(result) == 1 else result
+        if type(step) is Step and step[1:4] == ((), (packet.message,), None) and self._is_plainly_direct:
+            return (step,)
         steps = self._as_steps("receive", result)
         for step in steps:
             self._check_dependency("receive", step)
@@ -213,6 +226,8 @@ class ContractChecker:
         processes = range(1, self.bounds.processes + 1)
         try:
             facts = frozenset(result)
+            if facts <= self._valid_facts:
+                return facts
             wrong = [f for f in facts if not (f[0][0] in processes and isinstance(f[0][1], int) and f[1] in processes)]
         except (TypeError, IndexError, KeyError, ValueError):
             raise self._error(
@@ -220,6 +235,7 @@ class ContractChecker:
             ) from None
         if wrong:
             raise self._error(f"facts hold {wrong[0]!r}: give ((sender, number), destination), processes 1 to n")
+        self._valid_facts |= facts
         return facts
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import copyreg
 import gc
+import random
 import sys
 import threading
 import time
@@ -23,6 +24,7 @@ from enum import Enum
 from functools import cache, cached_property, partial
 from itertools import islice
 from queue import Queue
+from random import Random
 from types import BuiltinMethodType, CellType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary, WeakValueDictionary
@@ -87,6 +89,14 @@ class HiddenStateDetector:
             self._next_test = self._count + int(seconds / SECONDS_PER_CALL)
         return dependent
 
+    def read_generators(self) -> list[Any]:
+        """Return the states of the random number generators that the model can reach."""
+        return [Random.getstate(generator) for generator in self.initial.generators]
+
+    def is_unchanged(self) -> bool:
+        """Return whether all variables have their initial values, or the constants that `start` has stored."""
+        return self.initial.is_current() or (self._started is not None and self._started.is_current())
+
     def clear_cached_messages(self) -> None:
         """Clear each `functools` cache with a new key that holds a message tagged with its sender's restart: the cache
         would confuse it with an equal message from another restart."""
@@ -144,6 +154,8 @@ class Snapshot:
         finder = _VariableFinder(model)
         self._variables = list(finder.variables())
         self.cached_functions = finder.cached_functions
+        reached = (getattr(random, "_inst", None) if value is random else value for _, value in finder.seen.values())
+        self.generators = [value for value in reached if isinstance(value, Random)]
         self._live = [variable.live for variable in self._variables]
         self._saved = [variable.read() for variable in self._variables]
         self.size = sum(map(len, self._saved))
@@ -290,7 +302,7 @@ class _VariableFinder:
         members = vars(cls)
         self._queue += [("", base) for base in cls.__bases__]
         for name, member in members.items():
-            is_generated = (name.startswith("__") and name.endswith("__")) or _is_bookkeeping(cls, name)
+            is_generated = (name.startswith("__") and name.endswith("__")) or is_bookkeeping(cls, name)
             if not is_generated or (type(member) is FunctionType and member.__code__.co_filename != "<string>"):
                 self._queue.append((f"{cls.__name__}.{name}", member))
 
@@ -344,7 +356,7 @@ class _VariableFinder:
         return package == self._package or not is_library
 
 
-def _is_bookkeeping(cls: type, name: str) -> bool:
+def is_bookkeeping(cls: type, name: str) -> bool:
     """Return whether a class attribute belongs to the implementation of enums or named tuples."""
     if issubclass(cls, Enum):
         return name.startswith("_") and name.endswith("_")

@@ -8,7 +8,7 @@ are copied separately, so they share nothing. Immutable values are never copied.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, KeysView, ValuesView
+from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, ValuesView
 from itertools import islice
 from typing import Any
 
@@ -51,7 +51,7 @@ class PureModel:
             _variables.clear()
         if id(model) not in _variables and not self._is_trusted:
             _variables[id(model)] = find_variables(model)
-        self._variables = _variables.get(id(model), {})
+        self.variables = _variables.get(id(model), {})
 
     def call(self, method: str, *arguments: Any) -> Any:
         """Return the result of the model's `method`: for a choice of steps None, a Step or a tuple of them.
@@ -72,37 +72,39 @@ class PureModel:
             inspects = True
             arguments = (copy_each(*arguments),) if method == "joint" else copy_each(arguments)
         result = getattr(self.model, method)(*arguments)
-        if result is None:
-            pass
-        elif method in STATE_METHODS:
-            result = self._snapshot(method, result, "state")
-        elif method in STEP_METHODS:
-            if isinstance(result, Step):
-                result = self._snapshot_step(method, result, inspects)
-            elif isinstance(result, Iterable) and not isinstance(result, str | bytes | dict | Joint):
-                steps = islice(result, MAX_ALTERNATIVES + 1)
-                result = tuple([self._snapshot_step(method, step, inspects) for step in steps])
+        result = self.snapshot_result(method, result, self.snapshot_step if inspects else _normalise_step)
         if self._held:
             self._require_unchanged_variables(method)
         return result
 
-    def _snapshot_step(self, method: str, step: Any, inspects: bool) -> Any:
+    def snapshot_result(self, method: str, result: Any, snapshot_step: Callable[[str, Any], Any]) -> Any:
+        """Return a snapshot of what `method` has returned. `snapshot_step` takes that of each step."""
+        if result is not None and method in STATE_METHODS:
+            return self.snapshot(method, result, "state")
+        if result is None or method not in STEP_METHODS:
+            return result
+        if isinstance(result, Step):
+            return snapshot_step(method, result)
+        if isinstance(result, Iterable) and not isinstance(result, str | bytes | dict | Joint):
+            return tuple([snapshot_step(method, step) for step in islice(result, MAX_ALTERNATIVES + 1)])
+        return result
+
+    def snapshot_step(self, method: str, step: Any) -> Any:
         """Return a snapshot of a step, with tuples for its lists. Anything else is left to the contract's checks."""
         if isinstance(step, Joint) and isinstance(states := _as_tuple(step.states), tuple):
-            return step._replace(states=tuple([self._snapshot(method, state, "state") for state in states]))
+            return step._replace(states=tuple([self.snapshot(method, state, "state") for state in states]))
         if not isinstance(step, Step):
             return step
-        state, packets, delivered = step[:3]
-        if type(packets) is not tuple or type(delivered) is not tuple:
-            delivered = frozenset(delivered) if isinstance(delivered, set | frozenset) else _as_tuple(delivered)
-            step = Step(state, packets := _as_tuple(packets), delivered, *step[3:])
-        if not inspects or (not self.is_mutable and is_plain(step)):
+        step = _normalise_step(method, step)
+        if not self.is_mutable and is_plain(step):
             return step
+        state, packets, delivered = step[:3]
         if isinstance(packets, tuple):
-            packets = tuple([self._snapshot(method, packet, "packet") for packet in packets])
-        return Step(self._snapshot(method, state, "state"), packets, delivered, *step[3:])
+            packets = tuple([self.snapshot(method, packet, "packet") for packet in packets])
+        return Step(self.snapshot(method, state, "state"), packets, delivered, *step[3:])
 
-    def _snapshot(self, method: str, value: Any, name: str) -> Any:
+    def snapshot(self, method: str, value: Any, name: str) -> Any:
+        """Return a snapshot of a result of `method`, which is called `name`: "state" or "packet"."""
         try:
             copy = copy_value(value, self._is_variable)
         except CannotCopy as error:
@@ -117,10 +119,10 @@ class PureModel:
 
         A state holds such an object itself, so that `is` keeps its meaning. It must therefore never change.
         """
-        if address not in self._variables and address not in pinned:
+        if address not in self.variables and address not in pinned:
             return False
         if address not in self._held:
-            name, value = self._variables.get(address) or ("a global", pinned[address])
+            name, value = self.variables.get(address) or ("a global", pinned[address])
             parts = tuple(shape_of(type(value)).split(value))
             if is_opaque(parts):
                 return False
@@ -153,6 +155,16 @@ def is_trusted(model: Model) -> bool:
 def copy_each(values: Iterable[Any]) -> tuple[Any, ...]:
     """Return separate copies of states or packets."""
     return tuple(map(copy_value, values))
+
+
+def _normalise_step(method: str, step: Any) -> Any:
+    """Return a step with tuples for its lists."""
+    if isinstance(step, Joint):
+        return step._replace(states=_as_tuple(step.states))
+    if not isinstance(step, Step) or (type(step.packets) is tuple and type(step.delivered) is tuple):
+        return step
+    delivered = frozenset(step.delivered) if isinstance(step.delivered, set | frozenset) else _as_tuple(step.delivered)
+    return Step(step.state, _as_tuple(step.packets), delivered, *step[3:])
 
 
 def _as_tuple(items: Any) -> Any:

@@ -12,6 +12,8 @@ from functools import cached_property, partial
 from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
+from precede.checker.core.bytecode import original_code
+
 HANDLERS = ("start", "send", "receive", "signal", "internal")
 IMPLICIT = ("__init__", "__post_init__", "__call__", "__get__", "__set__", "_value_")
 """Members that Python uses although no code names them."""
@@ -83,7 +85,7 @@ class ModelCode:
             for cell in function.__closure__ or ():
                 with suppress(ValueError):
                     yield cell.cell_contents
-            yield from self._read_code(function.__code__, function.__globals__)
+            yield from self._read_code(original_code.get(function, function.__code__), function.__globals__)
 
     def _read_code(self, code: CodeType, namespace: dict[str, Any]) -> Iterator[object]:
         """Record a function and the names in it; yield the constants and globals that its bytecode loads."""

@@ -18,6 +18,7 @@ from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
+from precede.checker.core.bytecode import original_code
 from precede.checker.core.loading.labels import instrument
 from .values import Unsupported
 
@@ -26,7 +27,7 @@ Definition = ast.FunctionDef | ast.Lambda
 
 def find_definition(function: FunctionType) -> Definition:
     """Return the syntax tree of a function. Raises Unsupported if its source is missing or has changed."""
-    code = function.__code__
+    code = original_code.get(function, function.__code__)
     if function.__builtins__ is not vars(builtins):  # type: ignore[attr-defined]
         raise Unsupported(f"{code.co_name} has built-ins of its own", "define it with `def` in a file")
     linecache.checkcache(code.co_filename)

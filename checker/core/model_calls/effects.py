@@ -1,0 +1,389 @@
+"""Reads from a model's syntax trees what its code may change, and which loops give one result in any order.
+
+An *effect* is a change of anything but a *fresh* container: one that the function itself has created. Methods are
+matched by name, and whatever is unknown counts as an effect.
+"""
+
+from __future__ import annotations
+
+import ast
+import math
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Iterable, Iterator
+from types import FunctionType, GenericAlias, ModuleType
+from typing import Any
+
+from ..bytecode import CONSTRUCTORS
+from .reachable import Definition, NotAnalysable, ReachableObjects, SourceFunction, is_library, module_name
+
+SET_METHODS = frozenset({
+    "difference", "intersection", "isdisjoint", "issubset", "issuperset", "symmetric_difference", "union",
+})  # fmt: skip
+READING_METHODS = SET_METHODS | {
+    "_asdict", "_make", "_replace", "bit_count", "bit_length", "copy", "count", "elements", "endswith", "format",
+    "fromkeys", "get", "index", "items", "join", "keys", "most_common", "split", "startswith", "total", "values",
+}  # fmt: skip
+LIBRARY_METHODS = READING_METHODS.union(*map(dir, (list, set, deque, Counter, OrderedDict)))
+CHANGING_METHODS = frozenset(name for name in LIBRARY_METHODS - READING_METHODS if not name.startswith("_"))
+
+UNKNOWN: Any = object()
+"""What `Scope.resolve` returns for an expression that is no constant name."""
+
+Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
+_DISPLAYS = ast.List | ast.Set | ast.Dict | ast.ListComp | ast.SetComp | ast.DictComp
+_CONSTRUCTORS = (list, set, dict, deque, frozenset, tuple, sorted)
+
+
+class Scope:
+    """The names of one function of the model, with those of the functions inside it."""
+
+    def __init__(self, source: SourceFunction) -> None:
+        self.function, self.node = source.function, source.node
+        self.nodes = [*walk(source.node)]
+        self.parents = {id(child): node for node in self.nodes for child in ast.iter_child_nodes(node)}
+        self.bindings: dict[str, list[ast.AST]] = defaultdict(list)
+        """For each local name, the nodes that bind it: an assignment, a parameter, a `def`, or something else."""
+        for node in self.nodes[1:]:
+            if isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load):
+                self.bindings[node.id].append(self.parents[id(node)])
+            elif isinstance(node, ast.arg | ast.FunctionDef | ast.pattern | ast.ExceptHandler):
+                name = node.arg if isinstance(node, ast.arg) else getattr(node, "name", getattr(node, "rest", None))
+                self.bindings[name or ""].append(node)
+        for name in self.function.__code__.co_freevars:
+            self.bindings[name].append(ast.Pass())
+
+    def resolve(self, node: ast.AST) -> Any:
+        """Return the object that a global or built-in name stands for, such as `chain` or `math.inf`; or UNKNOWN."""
+        if isinstance(node, ast.Name) and node.id not in self.bindings:
+            builtins = self.function.__builtins__  # type: ignore[attr-defined]
+            value = self.function.__globals__.get(node.id, builtins.get(node.id, UNKNOWN))
+            return value.__origin__ if isinstance(value, GenericAlias) else value
+        if isinstance(node, ast.Attribute) and isinstance(owner := self.resolve(node.value), ModuleType):
+            return getattr(owner, node.attr, UNKNOWN)
+        if isinstance(node, ast.Subscript) and any(self.resolve(node.value) is kind for kind in _CONSTRUCTORS):
+            return self.resolve(node.value)
+        return UNKNOWN
+
+    def calls(self, node: ast.AST | None, *functions: Any) -> bool:
+        """Return whether `node` is a call of one of these built-in functions."""
+        return isinstance(node, ast.Call) and any(self.resolve(node.func) is function for function in functions)
+
+    def is_fresh(self, node: ast.AST) -> bool:
+        """Return whether `node` names a value that only this call of the function can have created."""
+        if not isinstance(node, ast.Name) or node.id not in self.bindings or self._is_captured(node):
+            return False
+        arguments, bindings = self.node.args.args, self.bindings[node.id]
+        if self.function.__name__ in CONSTRUCTORS and arguments and bindings == arguments[:1]:
+            return True
+        values = [assigned_value(binding) for binding in bindings if not isinstance(binding, ast.AugAssign)]
+        new = _DISPLAYS | ast.Constant | ast.Tuple
+        return all(isinstance(value, new) or self.calls(value, *_CONSTRUCTORS) for value in values)
+
+    def _is_captured(self, node: ast.AST) -> bool:
+        """Return whether `node` is in an inner function or comprehension, which may run many times in one call."""
+        while not isinstance(node, Definition | Comprehension):
+            node = self.parents[id(node)]
+        return node is not self.node
+
+    def is_inner_function(self, node: ast.AST) -> bool:
+        """Return whether `node` is a lambda, or a name that only a `def` without decorators binds."""
+        bindings = self.bindings.get(node.id, [node]) if isinstance(node, ast.Name) else [node]
+        return all(isinstance(one, Definition) and not getattr(one, "decorator_list", ()) for one in bindings)
+
+
+class Effects:
+    """What the code of one model may change. The constructor raises NotAnalysable."""
+
+    def __init__(self, reachable: ReachableObjects) -> None:
+        self.scopes = [*{id(source.function): Scope(source) for source in reachable.functions}.values()]
+        self.function_names = {scope.function.__name__ for scope in self.scopes}
+        self.assigns_attributes = False
+        """Whether the code assigns a global, or an attribute outside the constructor of its object."""
+        for scope in self.scopes:
+            for node in scope.nodes:
+                self._require_plain_access(scope, node)
+        self.has_default_dicts = any(kind is defaultdict for kind in reachable.library) or (
+            "__missing__" in self.function_names
+        )
+        self.changes_values = any(_is_change(scope, node, True) for scope in self.scopes for node in scope.nodes)
+        self._impure: set[str] = set()
+        """The names of the functions that may have an effect."""
+        definitions = [(scope, node) for scope in self.scopes for node in scope.nodes if isinstance(node, Definition)]
+        named = [(_name_of(scope, node), scope, node) for scope, node in definitions]
+        while new := {name for name, scope, node in named if name not in self._impure and self.occur_in(scope, node)}:
+            self._impure |= new
+        has_implicit_effects = self.has_default_dicts or any(name.endswith("__") for name in self._impure)
+        is_inexact = any(value is kind for value in reachable.library for kind in (float, math, OrderedDict))
+        self.may_ignore_order = not (has_implicit_effects or is_inexact) and not any(
+            isinstance(node, ast.Try | ast.TryStar | ast.With | ast.Div)
+            or (isinstance(node, ast.Constant) and isinstance(node.value, float))
+            for scope in self.scopes
+            for node in scope.nodes
+        )
+        """Whether a loop without effects can be recognised, and hides its order: no operator has an effect, no
+        exception is caught, no sum is rounded, and dicts are equal in any order."""
+
+    def _require_plain_access(self, scope: Scope, node: ast.AST) -> None:
+        """Raise NotAnalysable if `node` may change something that no snapshot of the model's variables shows."""
+        name = scope.function.__name__
+        if isinstance(node, ast.Attribute):
+            if node.attr.endswith("__") and node.attr not in ("__class__", "__name__", "__qualname__"):
+                call = scope.parents[id(node)]
+                on_self = isinstance(call, ast.Call) and any(map(scope.is_fresh, call.args[:1]))
+                is_setup = node.attr in CONSTRUCTORS or (node.attr == "__setattr__" and on_self)
+                if not (is_setup and name in CONSTRUCTORS):
+                    raise NotAnalysable(f"{node.attr} in {name}")
+            if not isinstance(node.ctx, ast.Load) and not scope.is_fresh(node.value):
+                self.assigns_attributes = True
+                if (owner := scope.resolve(node.value)) is not UNKNOWN and is_library(owner):
+                    raise NotAnalysable(f"an assignment to {ast.unparse(node)}")
+        elif isinstance(node, ast.Global):
+            self.assigns_attributes = True
+        elif isinstance(node, ast.Nonlocal) and set(node.names) & set(scope.function.__code__.co_freevars):
+            raise NotAnalysable(f"nonlocal in {name}")
+
+    def occur_in(self, scope: Scope, root: ast.AST) -> bool:
+        """Return whether running `root`, with all that it calls, may have an effect. For a part of a function, a
+        change of the function's fresh containers is one too."""
+        is_call = isinstance(root, Definition)
+        for node in walk(root):
+            if _is_change(scope, node, is_call) or (isinstance(node, ast.NamedExpr) and not is_call):
+                return True
+            if isinstance(node, ast.Name | ast.Attribute):
+                value = scope.resolve(node)
+                name = node.attr if isinstance(node, ast.Attribute) else node.id
+                if (value.__name__ if isinstance(value, FunctionType) else name) in self._impure:
+                    return True
+            elif isinstance(node, ast.Call):
+                callees = [node.func, *(keyword.value for keyword in node.keywords if keyword.arg == "key")]
+                target = scope.resolve(node.func)
+                takes_function = target is map or target is filter or module_name(target).endswith("functools")
+                takes_function |= getattr(target, "__name__", "") in ("dropwhile", "takewhile", "filterfalse")
+                if not all(self.is_known(scope, one) for one in callees + node.args[: int(takes_function)]):
+                    return True
+        return False
+
+    def is_known(self, scope: Scope, callee: ast.AST) -> bool:
+        """Return whether the name of what is called tells whether it has an effect."""
+        if (value := scope.resolve(callee)) is not UNKNOWN:
+            if getattr(value, "__name__", "") in ("accumulate", "groupby", "starmap"):
+                return False
+            return isinstance(value, type | FunctionType) or isinstance(getattr(value, "__self__", None), ModuleType)
+        if isinstance(callee, ast.Attribute):
+            return callee.attr in LIBRARY_METHODS or callee.attr in self.function_names
+        return scope.is_inner_function(callee)
+
+    def is_order_free(self, scope: Scope, loop: ast.For) -> bool:
+        """Return whether a loop has the same outcome for every order of its items, and of those of the loops in it,
+        except for the order in which it yields values or adds keys to a dict.
+
+        Its body may test, set variables that last for one iteration, yield or return a constant, and accumulate (add to
+        a set, count, take a maximum) in new variables that it does not read otherwise.
+        """
+        kinds: dict[str, set[str]] = defaultdict(set)
+        tests: list[ast.AST] = []
+        temporary: set[str] = set()
+        for node in _statements([loop]):
+            if found := _accumulation(scope, node):
+                kinds[found[0]].add(found[1])
+                tests += found[2]
+            elif isinstance(node, ast.For) and not node.orelse and (names := _target_names(node.target)):
+                temporary |= names
+                tests.append(node.iter)
+            elif isinstance(node, ast.Assign) and all(targets := [*map(_target_names, node.targets)]):
+                temporary = temporary.union(*targets)
+                tests.append(node.value)
+            elif isinstance(node, ast.If | ast.Assert):
+                tests.append(node.test)
+            elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Yield) and node.value.value:
+                kinds[""].add("yield")
+                tests.append(node.value.value)
+            elif isinstance(node, ast.Return) and isinstance(node.value, ast.Constant | None):
+                kinds[""].add(ast.unparse(node))
+            elif not isinstance(node, ast.Pass | ast.Continue | ast.Raise):
+                return False
+        inner = [node for test in tests for node in walk(test)]
+        if not self.may_ignore_order or any(self.occur_in(scope, test) for test in tests):
+            return False
+        if any(isinstance(node, ast.Yield | ast.YieldFrom | ast.Lambda) for node in inner):
+            return False
+        if any(len(kind) > 1 for kind in kinds.values()) or temporary & kinds.keys():
+            return False
+        if any(isinstance(node, ast.Name) and node.id in kinds for node in inner):
+            return False
+        if any(temporary & _free_reads(block) for block in ([loop], *_blocks_after(scope, loop))):
+            return False
+        return all(_is_new_accumulator(scope, loop, name, *kind) for name, kind in kinds.items() if name)
+
+
+def _name_of(scope: Scope, node: Definition) -> str:
+    return scope.function.__name__ if node is scope.node else getattr(node, "name", "")
+
+
+def _is_change(scope: Scope, node: ast.AST, ignores_fresh: bool) -> bool:
+    """Return whether `node` itself may change a value."""
+    if isinstance(node, ast.AugAssign):  # `+=` changes a list in place
+        is_number = isinstance(node.value, ast.Constant) and type(node.value.value) is int
+        return not (is_number and isinstance(node.op, ast.Add | ast.Sub)) and not scope.is_fresh(node.target)
+    if isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load):
+        return not scope.is_fresh(node.value)
+    if isinstance(node, ast.Name | ast.Attribute) and callable(value := scope.resolve(node)):
+        is_in_place = module_name(value).removeprefix("_") in ("heapq", "operator")
+        return is_in_place or value is next or getattr(value, "__name__", "").startswith("insort")
+    if isinstance(node, ast.Attribute):
+        return node.attr in CHANGING_METHODS and not (ignores_fresh and scope.is_fresh(node.value))
+    return isinstance(node, ast.Global | ast.Nonlocal)
+
+
+def _accumulation(scope: Scope, node: ast.stmt) -> tuple[str, str, list[ast.expr]] | None:
+    """Recognise a statement that commutes with itself. Return its variable, its kind, and what it evaluates."""
+    match node:
+        case ast.Expr(ast.Call(ast.Attribute(ast.Name(name), "add" | "update"), [value], [])):
+            return name, "set union", [value]
+        case ast.Expr(
+            ast.Call(ast.Attribute(ast.Call(ast.Attribute(ast.Name(name), "setdefault"), [key, new]), "add"), [value])
+        ) if scope.calls(new, set) and ast.unparse(new).endswith("()"):
+            return name, "dict of sets", [key, value]
+        case ast.Expr(ast.Call(ast.Attribute(ast.Name(name), "discard"), [value], [])):
+            return name, "set difference", [value]
+        case ast.AugAssign(ast.Name(name), ast.BitOr() | ast.Sub() as operator, value):
+            return name, "set union" if isinstance(operator, ast.BitOr) else "set difference", [value]
+        case ast.AugAssign(ast.Name(name), ast.Add(), value):
+            return name, "number sum", [value]
+        case ast.Assign([ast.Name(name)], ast.Constant(bool(flag))):
+            return name, f"flag {flag}", []
+        case ast.Assign([target], ast.Call(function, [first, second], [])) if scope.calls(node.value, min, max):
+            for old, new in ((first, second), (second, first)):
+                match target, old:
+                    case ast.Name(name), ast.Name(same) if name == same:
+                        return name, f"number {ast.unparse(function)}", [new]
+                    case (
+                        ast.Subscript(ast.Name(name), key),
+                        ast.Call(ast.Attribute(ast.Name(same), "get"), [same_key, ast.Constant(int(default))], []),
+                    ) if name == same and ast.dump(key) == ast.dump(same_key):
+                        return name, f"dict {ast.unparse(function)} {default}", [key, new]
+    return None
+
+
+def _is_new_accumulator(scope: Scope, loop: ast.For, name: str, kind: str) -> bool:
+    """Return whether `name` gets a new value of the right type before `loop`, and nothing else can refer to it."""
+    for statement in _code_before(scope, loop):
+        if any(isinstance(node, ast.Name) and node.id == name for node in walk(statement)):
+            value = assigned_value(statement)
+            if value is None or _target_names(_targets(statement)[0]) != {name} or name in _captured_names(scope):
+                return False
+            if kind.startswith("set"):
+                return isinstance(value, ast.Set | ast.SetComp) or scope.calls(value, set, frozenset)
+            if kind.startswith("dict"):
+                return isinstance(value, ast.Dict) and not value.keys
+            return isinstance(value, ast.Constant) and isinstance(value.value, int)
+    return False
+
+
+def _code_before(scope: Scope, node: ast.AST) -> Iterator[ast.AST]:
+    """Yield the statements and tests that have run just before a statement, the latest first."""
+    block = _block_of(scope, node)
+    yield from (statement for statement in reversed(block[: block.index(node)]) if not is_label_code(statement))
+    if isinstance(parent := scope.parents[id(node)], ast.If):
+        yield parent.test
+        yield from _code_before(scope, parent)
+
+
+def _captured_names(scope: Scope) -> set[str]:
+    """Return the names that inner functions and generators read, or that belong to another scope."""
+    lazy = [node for node in scope.nodes[1:] if isinstance(node, Definition | ast.GeneratorExp)]
+    lazy = [node for node in lazy if not scope.calls(scope.parents[id(node)], *_CONSTRUCTORS, any, all, sum, min, max)]
+    declared = [name for node in scope.nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names]
+    return _free_reads(lazy) | set(declared)
+
+
+def _blocks_after(scope: Scope, node: ast.AST) -> Iterator[list[Any]]:
+    """Yield the code that may run after a statement: the rests of the enclosing blocks, and the enclosing loops."""
+    yield [ast.Name(name, ast.Load()) for name in _captured_names(scope)]
+    while not isinstance(node, Definition):
+        block = _block_of(scope, node)
+        yield block[block.index(node) + 1 :]
+        node = scope.parents[id(node)]
+        if isinstance(node, ast.For | ast.While):
+            yield from ([node], node.orelse)
+
+
+def _block_of(scope: Scope, node: ast.AST) -> list[Any]:
+    fields = (value for _, value in ast.iter_fields(scope.parents[id(node)]))
+    return next(value for value in fields if isinstance(value, list) and node in value)
+
+
+def _free_reads(nodes: Iterable[ast.AST], bound: frozenset[str] = frozenset()) -> set[str]:
+    """Return the names that a sequence of statements or expressions may read before it has assigned them."""
+    free: set[str] = set()
+    for node in nodes:
+        if is_label_code(node):
+            continue
+        if isinstance(node, ast.Name):
+            free |= {node.id} - bound if not isinstance(node.ctx, ast.Store) else set()
+        elif isinstance(node, ast.For):
+            free |= _free_reads([node.iter, node.target, *node.orelse], bound)
+            free |= _free_reads(node.body, bound | _target_names(node.target))
+        elif isinstance(node, Comprehension):
+            inner = bound
+            for clause in node.generators:
+                free |= _free_reads([clause.iter], inner)
+                inner |= _target_names(clause.target)
+                free |= _free_reads(clause.ifs, inner)
+            free |= _free_reads([node.key, node.value] if isinstance(node, ast.DictComp) else [node.elt], inner)
+        else:
+            for _, value in ast.iter_fields(node):
+                parts = value if isinstance(value, list) else [value]
+                free |= _free_reads([part for part in parts if isinstance(part, ast.AST)], bound)
+            if isinstance(node, ast.AugAssign):
+                free |= _target_names(node.target) - bound
+            elif isinstance(node, ast.Assign):
+                bound = bound.union(*map(_target_names, node.targets))
+    return free
+
+
+def _statements(block: list[Any]) -> Iterator[ast.stmt]:
+    """Yield the statements of a block, with those in its `for` and `if` statements."""
+    for node in block:
+        if not is_label_code(node):
+            yield node
+            if isinstance(node, ast.For | ast.If):
+                yield from _statements(node.body + node.orelse)
+
+
+def _target_names(target: ast.AST) -> set[str]:
+    """Return the names that an assignment to `target` binds; none if it also assigns an item or attribute."""
+    nodes = [*ast.walk(target)]
+    if any(isinstance(node, ast.Attribute | ast.Subscript) for node in nodes):
+        return set()
+    return {node.id for node in nodes if isinstance(node, ast.Name)}
+
+
+def _targets(node: Any) -> list[ast.expr]:
+    return node.targets if isinstance(node, ast.Assign) else [node.target]
+
+
+def assigned_value(node: ast.AST) -> ast.expr | None:
+    """Return the value if `node` assigns it to a single name."""
+    if isinstance(node, ast.Assign | ast.AnnAssign) and [type(target) for target in _targets(node)] == [ast.Name]:
+        return node.value
+    return None
+
+
+def is_label_code(node: ast.AST) -> bool:
+    """Return whether a statement was inserted to measure label coverage."""
+    return hasattr(node, "measures_coverage")
+
+
+def walk(root: ast.AST) -> Iterator[ast.AST]:
+    """Yield the nodes of a tree that run: not annotations, label coverage, or the decorators of the root."""
+    nodes = [root]
+    for node in nodes:
+        yield node
+        for name in node._fields:
+            if name not in ("annotation", "returns", "ctx") and (node is not root or name != "decorator_list"):
+                value = getattr(node, name, None)
+                if isinstance(value, list):
+                    nodes += [part for part in value if isinstance(part, ast.AST) and not is_label_code(part)]
+                elif isinstance(value, ast.AST):
+                    nodes.append(value)

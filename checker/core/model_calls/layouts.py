@@ -1,0 +1,183 @@
+"""Generated code that copies and freezes mutable values, many times as fast as `copy_value` and `freeze`.
+
+The states of a model have few *layouts*: trees of mutable objects, whose leaves are immutable values or containers of
+such values. For each layout, one function checks that a value has it and computes the canonical form, and another
+copies a value that has it. Values that share an object or hold a variable of the model have no layout.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Hashable
+from gc import get_referents
+from itertools import chain, count
+from keyword import iskeyword
+from types import CellType, FunctionType
+from typing import Any, NamedTuple
+
+from ..identity import ATOMIC_TYPES, freeze, is_opaque, pinned, shape_of, slots_of
+from .values import SCALAR_TYPES, is_plain
+
+MAX_LAYOUTS, MAX_OBJECTS = 500, 100
+TRIED_LAYOUTS = 4
+"""So many recent layouts of a type are tried before a value is taken apart to find its own."""
+
+Tree = tuple[Any, ...] | None
+"""None for an immutable value; (type,) for a container of such values; else (type, attribute names, parts)."""
+
+
+class Layout(NamedTuple):
+    """`form` returns `freeze(value)`, or None if the value has another layout. `copy` does not check that."""
+
+    form: Callable[[Any], Hashable]
+    copy: Callable[[Any], Any]
+
+
+class Layouts:
+    """The layouts of one model's values."""
+
+    def __init__(self, variables: Collection[int]) -> None:
+        """`variables` are the addresses of the objects that must not be copied."""
+        self._variables = frozenset(variables)
+        self._by_tree: dict[Tree, Layout] = {}
+        self._recent: dict[type, list[Layout]] = {}
+
+    def match(self, value: Any) -> tuple[Layout, Hashable] | None:
+        """Return the layout and the canonical form of a value; None if it is immutable or has no layout."""
+        recent = self._recent.get(type(value), ())
+        for layout in recent:
+            if (form := layout.form(value)) is not None:
+                return layout, form
+        try:
+            tree = _find_tree(value, count())
+        except (_NoLayout, RecursionError):
+            return None
+        if tree is None or (tree not in self._by_tree and len(self._by_tree) >= MAX_LAYOUTS):
+            return None
+        layout = self._by_tree.get(tree) or self._by_tree.setdefault(tree, _Generator(tree, self._variables).layout)
+        if (form := layout.form(value)) is None:
+            return None
+        self._recent[type(value)] = [layout, *recent][:TRIED_LAYOUTS]
+        return layout, form
+
+
+class _NoLayout(Exception):
+    pass
+
+
+def _find_tree(value: Any, objects: count[int]) -> Tree:
+    kind = type(value)
+    if kind in SCALAR_TYPES or id(value) in pinned or (isinstance(value, tuple | frozenset) and is_plain(value)):
+        return None
+    shape = None if kind is tuple or kind is frozenset else shape_of(kind)
+    parts = value if shape is None else shape.split(value)
+    is_mutable = shape is not None and shape.is_mutable
+    if (is_mutable and next(objects) > MAX_OBJECTS) or kind is CellType or (shape and is_opaque(parts)):
+        raise _NoLayout
+    trees = tuple([_find_tree(part, objects) for part in parts])
+    if not any(trees) and not (is_mutable and _has_plain_attributes(value)):
+        return (kind,) if is_mutable else None
+    if kind is frozenset or kind is FunctionType or hasattr(kind, "__array_interface__"):
+        raise _NoLayout
+    return (kind, tuple(vars(value)), trees[1:]) if _has_plain_attributes(value) else (kind, None, trees)
+
+
+def _has_plain_attributes(value: Any) -> bool:
+    """Return whether an object consists of its `__dict__`, and assigning an attribute runs no code."""
+    kind = type(value)
+    if not kind.__dictoffset__ or slots_of(kind) or any(base.__module__ == "builtins" for base in kind.__mro__[:-1]):
+        return False
+    if kind.__setattr__ is not object.__setattr__ or kind.__getattribute__ is not object.__getattribute__:
+        return False
+    names = [*vars(value)]
+    is_plain_name = (name.isascii() and name.isidentifier() and not iskeyword(name) for name in names)
+    has_descriptor = any(hasattr(type(getattr(kind, name, None)), "__set__") for name in names)
+    return all(is_plain_name) and not has_descriptor and shape_of(kind).split(value)[0] == "\0".join(names)
+
+
+class _Generator:
+    """Writes the two functions of a layout."""
+
+    def __init__(self, tree: Tree, variables: frozenset[int]) -> None:
+        self._globals: dict[str, Any] = {
+            "atomic": ATOMIC_TYPES, "all_atomic": ATOMIC_TYPES.issuperset, "flatten": chain.from_iterable,
+            "freeze": freeze, "new": object.__new__, "new_tuple": tuple.__new__, "referents": get_referents,
+            "variables": variables, "pinned": pinned, "flat_form": _freeze_container,
+        }  # fmt: skip
+        self._names = (f"v{number}" for number in count())
+        self._checks: list[str] = []
+        self._copies: list[str] = []
+        self._mutables: list[str] = []
+        form, copy = self._visit(tree, "value")
+        addresses = "{" + ", ".join(f"id({name})" for name in self._mutables) + "}"
+        lines = [
+            "def form(value):",
+            " found = []",
+            " try:",
+            *(f"  {line}" for line in self._checks),
+            " except ValueError: return None",
+            f" addresses = {addresses}",
+            f" if len(addresses) < {len(self._mutables)} or not variables.isdisjoint(addresses): return None",
+            " if pinned and not pinned.keys().isdisjoint(addresses): return None",
+            f" result = {form}",
+            " return None if found else result",
+            "def copy(value):",
+            *(f" {line}" for line in self._copies),
+            f" return {copy}",
+        ]
+        exec("\n".join(lines), self._globals)
+        self.layout = Layout(self._globals["form"], self._globals["copy"])
+
+    def _constant(self, value: Any) -> str:
+        self._globals[name := f"c{len(self._globals)}"] = value
+        return name
+
+    def _visit(self, tree: Tree, name: str) -> tuple[str, str]:
+        """Write the statements for the value in the variable `name`; return expressions for its form and its copy."""
+        if tree is None:
+            return f"({name} if type({name}) in atomic else freeze({name}, found))", name
+        kind = tree[0]
+        self._checks.append(f"if type({name}) is not {self._constant(kind)}: return None")
+        if kind is tuple:
+            forms, copies = self._visit_parts(tree[2], name)
+            return f"({forms})", f"({copies})"
+        shape = self._constant(shape_of(kind))
+        self._mutables += [name] * shape_of(kind).is_mutable
+        if len(tree) == 1:
+            form = f"flat_form({name}, found)"
+            items = {list: f"*{name}", dict: f"*flatten({name}.items())", set: f"frozenset({name})"}.get(kind)
+            if items is None:
+                return form, f"{shape}.build({shape}.split({name}))"
+            parts = f"referents({name})" if kind is dict else name
+            return f"(({shape}, {items}) if all_atomic(map(type, {parts})) else {form})", f"{name}.copy()"
+        if (attributes := tree[1]) is not None:
+            self._checks.append(f"if (*{name}.__dict__,) != {attributes!r}: return None")
+            forms, copies = self._visit_parts(tree[2], "(" + "".join(f"{name}.{key}, " for key in attributes) + ")")
+            self._copies.append(f"{name}_new = new({self._constant(kind)})")
+            self._copies += [f"{''.join(f'{name}_new.{key}, ' for key in attributes)}= {copies}"] * bool(attributes)
+            return f"({shape}, {chr(0).join(attributes)!r}, {forms})", f"{name}_new"
+        if kind is dict:
+            forms, copies = self._visit_parts(tree[2], f"{name}.items()", in_pairs=True)
+            return f"({shape}, {forms})", f"{{{copies}}}"
+        is_named_tuple = issubclass(kind, tuple) and not kind.__dictoffset__ and kind.__iter__ is tuple.__iter__
+        forms, copies = self._visit_parts(tree[2], name if kind is list or is_named_tuple else f"{shape}.split({name})")
+        if is_named_tuple:
+            return f"({shape}, {forms})", f"new_tuple({self._constant(kind)}, ({copies}))"
+        return f"({shape}, {forms})", f"[{copies}]" if kind is list else f"{shape}.build([{copies}])"
+
+    def _visit_parts(self, trees: tuple[Tree, ...], source: str, in_pairs: bool = False) -> tuple[str, str]:
+        """Unpack `source` into new variables; return their forms and their copies, each separated by commas."""
+        names = [next(self._names) for _ in trees]
+        targets = [f"({k}, {v})" for k, v in zip(names[::2], names[1::2], strict=True)] if in_pairs else names
+        for lines in (self._checks, self._copies):
+            lines.append(f"[{', '.join(targets)}] = {source}")
+        parts = [self._visit(tree, name) for tree, name in zip(trees, names, strict=True)]
+        copies = (copy + (": " if in_pairs and index % 2 == 0 else ", ") for index, (_, copy) in enumerate(parts))
+        return "".join(f"{form}, " for form, _ in parts), "".join(copies)
+
+
+def _freeze_container(container: Any, found: list[Any]) -> Hashable:
+    """Return the form of a mutable container, and add the mutable objects inside it to `found`."""
+    inside: list[Any] = []
+    form = freeze(container, inside)
+    found += inside[1:]
+    return form

@@ -1,0 +1,176 @@
+"""Functions that rewritten model code calls to record whether a call could see the iteration order of a set.
+
+`probe_insertion` puts them around every value whose order is used. They return what the original code would compute,
+and set bits in `seen[0]`. The order of a *loose* value was decided by that of a set: a dict, generator or `LooseList`
+that was filled from one, by code that does not otherwise depend on the order.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable
+from enum import Enum
+from operator import lt
+from types import FunctionType, GenericAlias, MethodType
+from typing import Any
+
+from precede.models import Message
+from ..identity import ATOMIC_TYPES, is_identical
+from .effects import SET_METHODS
+from .reachable import is_library
+from .values import SCALAR_TYPES
+
+SET_ORDER, ADDRESS, LOOSE_MADE, OTHER_ORDER = 1, 2, 4, 8
+"""The bits: the order of a set was used; an address may have been used; a loose value was made; the order of a value
+was used that would be loose if there were one."""
+
+seen = [0]
+
+TEXT_CALLS = ("ascii", "format", "format_map", "print", "repr", "str")
+UNORDERED_METHODS = SET_METHODS | {"difference_update", "intersection_update", "symmetric_difference_update"}
+"""The methods that iterate over an argument, and do not depend on its order."""
+OPAQUE_CALLS = UNORDERED_METHODS | {
+    "__setattr__", "_replace", "abs", "add", "append", "appendleft", "bool", "cast", "copy", "count",
+    "deepcopy", "discard", "frozenset", "get", "getattr", "hasattr", "hash", "index", "insert", "int", "isinstance",
+    "items", "keys", "len", "range", "remove", "replace", "set", "setdefault", "super", "type", "values",
+}  # fmt: skip
+"""The names of the library's functions and methods that do not depend on the order of their arguments' items."""
+
+_ordered_types: set[type] = {tuple, list, deque, zip, enumerate, map, filter, reversed, *SCALAR_TYPES - {type}}
+_all_atomic = ATOMIC_TYPES.issuperset
+
+
+class LooseList(list[Any]):
+    """A loose list. The code only iterates over it, or asks for its length."""
+
+
+def ordered(value: Any) -> Any:
+    """Record that the order of `value` is used. If it is a function, a library is going to call it."""
+    kind = type(value)
+    if kind in _ordered_types:
+        pass
+    elif kind is dict or kind is LooseList:
+        if len(value) > 1:
+            seen[0] |= OTHER_ORDER
+    elif isinstance(value, frozenset | set):
+        if len(value) > 1:
+            seen[0] |= SET_ORDER if _all_atomic(map(type, value)) else SET_ORDER | ADDRESS
+    elif isinstance(value, tuple | list | deque):
+        _ordered_types.add(kind)
+    elif callable(value):
+        called(value)
+    else:
+        seen[0] |= OTHER_ORDER
+    return value
+
+
+def all_ordered(values: Iterable[Any]) -> list[Any]:
+    """Record that the order of `values`, and that of each of them, is used."""
+    return [*map(ordered, ordered(values))]
+
+
+def ordered_dests(owner: Any) -> Any:
+    """Return `owner.dests`, whose order is used. The destinations of a message always have the same order."""
+    return owner.dests if isinstance(owner, Message) else ordered(owner.dests)
+
+
+def loose(value: Any) -> Any:
+    """Record that a loose value is filled in the order of `value`."""
+    if type(value) is not dict and isinstance(value, frozenset | set) and len(value) > 1:
+        seen[0] |= LOOSE_MADE
+    return value
+
+
+def called(function: Any) -> Any:
+    """Record a call of a function that is known only now. Those of the model have probes of their own."""
+    if not hides_order(function):
+        seen[0] |= SET_ORDER | ADDRESS * (getattr(function, "__name__", "") in TEXT_CALLS)
+    return function
+
+
+def hides_order(function: Any) -> bool:
+    """Return whether calling `function` needs no probes around the arguments."""
+    if type(function) is FunctionType and id(function.__globals__) in _own_namespaces:
+        return True
+    if isinstance(function, MethodType | GenericAlias):
+        return hides_order(function.__func__ if isinstance(function, MethodType) else function.__origin__)
+    if isinstance(function, type) and (hasattr(function, "_fields") or not is_library(function)):
+        return hasattr(function, "_fields") or not issubclass(function, Iterable | BaseException)
+    if isinstance(function, FunctionType) and not is_library(function):
+        _own_namespaces[id(function.__globals__)] = function.__globals__
+        return True
+    return getattr(function, "__name__", "") in OPAQUE_CALLS
+
+
+_own_namespaces: dict[int, dict[str, Any]] = {}
+
+
+def shown(value: Any) -> Any:
+    """Record that the text or the identity of `value` is used, which may show a set inside it or its address."""
+    if type(value) not in SCALAR_TYPES and not isinstance(value, Enum):
+        seen[0] |= SET_ORDER | ADDRESS
+    return value
+
+
+def merged_into(target: Any, source: Any) -> Any:
+    """Record that `source` is added to `target` by `update` or `|=`, and return it."""
+    if isinstance(target, frozenset | set) or (type(target) is dict and type(source) is dict):
+        return source
+    return ordered(source)
+
+
+def build_dict(source: Any) -> dict[Any, Any]:
+    """Return `dict(source)`. The order of the pairs matters if two have the same key."""
+    result = dict(source)
+    if type(source) is frozenset or type(source) is set:
+        seen[0] |= LOOSE_MADE if len(result) == len(source) else SET_ORDER
+    elif type(source) is not dict:
+        ordered(source)
+    return result
+
+
+def build_dict_from_loose(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
+    """Return the dict of a comprehension's pairs, whose order may be loose."""
+    result = dict(pairs)
+    if len(result) != len(pairs):
+        seen[0] |= OTHER_ORDER
+    return result
+
+
+def sort(items: Any, /, *, key: Any = None, reverse: bool = False) -> list[Any]:
+    """Return `sorted(items)`. The order of the items matters if two different ones tie or are not comparable."""
+    result = sorted(items, key=key, reverse=reverse)
+    if len(result) > 1 and type(items) not in _ordered_types and (key or not _all_atomic(map(type, result))):
+        ascending = result[::-1] if reverse else result
+        keys = [*map(key, ascending)] if key else ascending
+        if not all(map(lt, keys, keys[1:])):
+            pairs = zip(keys, keys[1:], ascending, ascending[1:], strict=False)
+            if not all(low < high or is_identical(first, second) for low, high, first, second in pairs):
+                ordered(items)
+    return result
+
+
+def _make_selection(select: Callable[..., Any], beats: Callable[[Any, Any], bool]) -> Callable[..., Any]:
+    """Return `min` or `max` of one iterable, whose order matters unless the result beats all different items."""
+
+    def probe(items: Any, /, **options: Any) -> Any:
+        if type(items) in _ordered_types:
+            return select(items, **options)
+        listed, key = [*items], options.get("key")
+        result = select(listed, **options)
+        if len(listed) > 1 and (key or not _all_atomic(map(type, listed))):
+            best = key(result) if key else result
+            for item in listed:
+                if (
+                    item is not result
+                    and not beats(best, key(item) if key else item)
+                    and not is_identical(item, result)
+                ):
+                    ordered(items)
+        return result
+
+    return probe
+
+
+minimum = _make_selection(min, lt)
+maximum = _make_selection(max, lambda best, other: bool(other < best))

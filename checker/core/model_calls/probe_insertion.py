@@ -1,0 +1,366 @@
+"""Compiles the functions of a model again, with `order_probes` wherever the order of a value can be seen.
+
+Every iteration gets a probe: `for`, comprehensions, unpacking, `*`, and the arguments of library functions. The
+exceptions are those that provably hide the order: a comprehension without effects that builds a set or feeds `any`,
+`all` or `sum`, and a loop that `Effects.is_order_free` accepts. The probes are constants of the new code, so the
+model's modules do not change.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import defaultdict
+from collections.abc import Iterator
+from itertools import count
+from types import CodeType, FunctionType
+from typing import Any
+
+from . import order_probes as probes
+from .effects import LIBRARY_METHODS, UNKNOWN, Comprehension, Effects, Scope, assigned_value, is_label_code, walk
+from .reachable import NotAnalysable, ReachableObjects, compile_quietly, nested_code
+
+NESTED_CALLS = ("from_iterable", "starmap")
+"""These iterate over the items of an argument's items."""
+ORDERED_RECEIVERS = ("elements", "most_common", "pop", "popitem")
+"""The methods that may use the order of their object."""
+
+_CONSTANTS: dict[str, Any] = {}
+"""The objects that replace the placeholder strings in compiled code."""
+
+
+def compile_with_probes(reachable: ReachableObjects, effects: Effects) -> list[tuple[FunctionType, CodeType]]:
+    """Return the functions that need probes, each with its new code. It changes the syntax trees in `reachable`.
+
+    Raises NotAnalysable.
+    """
+    edits: dict[int, _Edit] = {}
+    for scope in sorted(effects.scopes, key=lambda scope: len(scope.nodes)):  # inner functions first
+        edits = _ProbePlanner(scope, effects).edits | edits
+    compiled: dict[int, list[CodeType]] = {}
+    changed = []
+    for source in reachable.functions:
+        old = source.function.__code__
+        if id(source.module) not in compiled:
+            tree = ast.fix_missing_locations(_ApplyEdits(edits).visit(source.module))
+            compiled[id(source.module)] = [*nested_code(compile_quietly(tree, old.co_filename))]
+        place = old.co_qualname, old.co_firstlineno, old.co_freevars
+        found = [c for c in compiled[id(source.module)] if (c.co_qualname, c.co_firstlineno, c.co_freevars) == place]
+        if len(found) != 1:
+            raise NotAnalysable(f"the source of {old.co_name}")
+        if found[0] != old:
+            changed.append((source.function, _fill_constants(found[0])))
+    return changed
+
+
+def _fill_constants(code: CodeType) -> CodeType:
+    def fill(value: Any) -> Any:
+        if isinstance(value, CodeType):
+            return _fill_constants(value)
+        return _CONSTANTS.get(value, value) if type(value) is str else value
+
+    return code.replace(co_consts=tuple(map(fill, code.co_consts)))
+
+
+def _constant(value: Any) -> ast.expr:
+    _CONSTANTS[placeholder := f"\0probe {id(value)}"] = value
+    return ast.Constant(placeholder)
+
+
+def _call(function: Any, *arguments: ast.expr) -> ast.expr:
+    return ast.Call(_constant(function), [*arguments], [])
+
+
+def _use_order(node: ast.expr) -> ast.expr:
+    """Return `node` inside the probe `ordered`. A variable that holds a tuple skips the call."""
+    if isinstance(node, ast.Attribute) and node.attr == "dests":
+        return _call(probes.ordered_dests, node.value)
+    if isinstance(node, ast.Name):
+        is_tuple = ast.Compare(_call(type, node), [ast.Is()], [_constant(tuple)])
+        return ast.IfExp(is_tuple, node, _call(probes.ordered, node))
+    return _call(probes.ordered, node)
+
+
+_Edit = list[Any]
+"""The functions that turn a node, whose children are edited already, into its replacement."""
+
+
+class _ApplyEdits(ast.NodeTransformer):
+    def __init__(self, edits: dict[int, _Edit]) -> None:
+        self._edits = edits
+
+    def visit(self, node: ast.AST) -> Any:
+        if is_label_code(node) or isinstance(node, ast.expr_context | ast.Constant):
+            return node
+        new = self.generic_visit(node)
+        for edit in self._edits.get(id(node), ()):
+            new = edit(new)
+        return new
+
+
+class _ProbePlanner:
+    """Chooses the probes for one function. It analyses the unchanged tree, and leaves `edits` by address of node."""
+
+    def __init__(self, scope: Scope, effects: Effects) -> None:
+        self.edits: dict[int, _Edit] = {id(node): [] for node in scope.nodes}
+        self._scope, self._effects = scope, effects
+        self._consumers: dict[int, Any] = {}
+        """For a comprehension that is an argument: the probe that its consumer needs on each iterable, or None."""
+        self._free_loops: dict[int, Any] = {}
+        """The same for the loops whose order does not matter."""
+        for node in scope.nodes:  # parents first
+            self._plan(node)
+
+    def _plan(self, node: ast.AST) -> None:
+        scope = self._scope
+        match node:
+            case ast.Call():
+                self._plan_call(node)
+            case ast.For():
+                if id(node) not in self._free_loops and self._effects.is_order_free(scope, node):
+                    fills = any(map(_fills_loose_value, walk(node)))
+                    self._free_loops |= dict.fromkeys(map(id, walk(node)), probes.loose if fills else None)
+                self._probe(node.iter, self._free_loops.get(id(node), probes.ordered))
+                self._edit(node, _check_loop_target if not self._gives_tuples(node.iter) else _check_inner_targets)
+            case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
+                self._plan_comprehension(node)
+            case ast.Assign(targets, value):
+                if any(isinstance(t, ast.Tuple | ast.List) or _is_slice(t) for t in targets):
+                    self._probe(value, probes.ordered)
+                    self._edit(node, _check_assignment)
+            case ast.AugAssign(_, ast.Add(), value) | ast.YieldFrom(value):
+                self._probe(value, probes.ordered)
+            case ast.Starred(value, ast.Load()) if not self.edits[id(value)]:
+                if isinstance(scope.parents[id(node)], ast.Set) or id(node) in self._consumers:
+                    self._consumers[id(value)] = None
+                else:
+                    self._probe(value, probes.ordered)
+            case ast.AugAssign(target, ast.BitOr(), value):
+                self._plan_merge(target, value)
+            case ast.FormattedValue(value) | ast.BinOp(_, ast.Mod(), value) | ast.AugAssign(_, ast.Mod(), value):
+                self._probe(value, probes.shown)
+            case ast.Compare(left, operators, others) if any(isinstance(o, ast.Is | ast.IsNot) for o in operators):
+                if len(others) > 1 or not any(
+                    isinstance(one, ast.Constant) or scope.resolve(one) is not UNKNOWN for one in (left, *others)
+                ):
+                    for operand in (left, *others):
+                        self._probe(operand, probes.shown)
+            case ast.AsyncFunctionDef() | ast.withitem(_, ast.Tuple() | ast.List()):
+                raise NotAnalysable(ast.unparse(node))
+
+    def _plan_call(self, call: ast.Call) -> None:
+        scope, callee = self._scope, call.func
+        function = scope.resolve(callee)
+        name = callee.attr if isinstance(callee, ast.Attribute) else ""
+        name = name if function is UNKNOWN else getattr(function, "__name__", "")
+        arguments = [*call.args, *(keyword.value for keyword in call.keywords)]
+        only = call.args[0] if len(call.args) == 1 and not isinstance(call.args[0], ast.Starred) else None
+        keys = [keyword.value for keyword in call.keywords if keyword.arg in ("key", None)]
+        if scope.calls(call, set, frozenset) or (function is UNKNOWN and name in self._unordered_methods()):
+            self._consumers |= dict.fromkeys(map(id, call.args))
+        elif scope.calls(call, any, all, sum) and isinstance(only, Comprehension) and not call.keywords:
+            self._consumers[id(only)] = None
+        elif scope.calls(call, sorted, min, max) and only and all(map(self._is_pure_function, keys)):
+            replacement = {"sorted": probes.sort, "min": probes.minimum, "max": probes.maximum}[name]
+            self._edit(callee, lambda _: _constant(replacement))
+            self._probe_all(keys, probes.ordered)
+        elif scope.calls(call, min, max) and len(call.args) > 1:
+            self._probe_all(keys, probes.ordered)
+        elif function is defaultdict and only and not call.keywords:
+            pass
+        elif function is dict and only and not call.keywords:
+            self._edit(callee, lambda _: _constant(probes.build_dict))
+        elif function is UNKNOWN and not isinstance(callee, ast.Attribute):
+            if not scope.is_inner_function(callee):
+                self._probe(callee, probes.called)
+        elif name in NESTED_CALLS or isinstance(getattr(function, "__self__", None), set | dict):
+            self._probe(callee, probes.called)
+        elif function is UNKNOWN and name in self._effects.function_names and name not in _LIBRARY_NAMES:
+            pass
+        elif not (name in probes.OPAQUE_CALLS if function is UNKNOWN else probes.hides_order(function)):
+            if isinstance(callee, ast.Attribute) and name == "update" and only and not call.keywords:
+                return self._plan_merge(callee.value, only)
+            if isinstance(callee, ast.Attribute) and name in ORDERED_RECEIVERS and (name != "pop" or not arguments):
+                self._probe(callee.value, probes.ordered)
+            elif (function is UNKNOWN and name not in _LIBRARY_NAMES) or not name:  # it may be any function
+                return self._probe(callee, probes.called)
+            if function is map and len(call.args) > 2 and any(scope.resolve(call.args[0]) is f for f in (min, max)):
+                arguments = arguments[1:]
+            is_text = name in probes.TEXT_CALLS or (isinstance(function, type) and issubclass(function, BaseException))
+            self._probe_all(arguments, probes.shown if is_text else probes.ordered)
+
+    def _unordered_methods(self) -> frozenset[str]:
+        return probes.UNORDERED_METHODS - self._effects.function_names
+
+    def _is_pure_function(self, node: ast.expr) -> bool:
+        return self._effects.is_known(self._scope, node) and not self._effects.occur_in(self._scope, node)
+
+    def _plan_merge(self, target: ast.expr, source: ast.expr) -> None:
+        """Plan `target.update(source)` or `target |= source`. The probe reads the target again if that is harmless."""
+        if all(isinstance(n, ast.Name | ast.Attribute | ast.Subscript | ast.Constant) for n in walk(target)):
+            again = ast.parse(ast.unparse(target), mode="eval").body
+            if not self._effects.occur_in(self._scope, again):
+                return self._edit(source, lambda node: _call(probes.merged_into, again, node))
+        return self._probe(source, probes.ordered)
+
+    def _plan_comprehension(self, node: Comprehension) -> None:
+        default = {ast.SetComp: None, ast.ListComp: probes.ordered}.get(type(node), probes.loose)
+        probe = default if isinstance(node, ast.DictComp) else self._consumers.get(id(node), default)
+        if isinstance(node, ast.ListComp) and probe is probes.ordered and self._is_only_iterated(node):
+            probe = probes.loose
+            self._edit(node, lambda new: _call(probes.LooseList, new))
+        first = node.generators[0].iter  # it is evaluated once, before the loop
+        parts = [part for child in ast.iter_child_nodes(node) for part in _children(child) if part is not first]
+        if not self._effects.may_ignore_order or any(self._effects.occur_in(self._scope, part) for part in parts):
+            probe = probes.ordered
+        for clause in node.generators:
+            self._probe(clause.iter, probe)
+        tuples = [self._gives_tuples(clause.iter) for clause in node.generators]
+        if isinstance(node, ast.DictComp) and probe is probes.loose and not _has_distinct_keys(node):
+            self._edit(node, _collect_pairs)
+        self._edit(node, lambda new: _check_clause_targets(new, tuples))
+
+    def _is_only_iterated(self, node: ast.ListComp) -> bool:
+        """Return whether a list goes into a variable whose every use has a probe or is blind to the order."""
+        scope = self._scope
+        statement = scope.parents[id(node)]
+        if assigned_value(statement) is not node:
+            return False
+        name = next(name for name, bindings in scope.bindings.items() if statement in bindings)
+        uses = [n for n in scope.nodes if isinstance(n, ast.Name) and n.id == name and isinstance(n.ctx, ast.Load)]
+        is_local = not any(isinstance(n, ast.Global | ast.Nonlocal) for n in scope.nodes)
+        parents = [(use, scope.parents[id(use)]) for use in uses]
+        return (
+            scope.bindings[name] == [statement]
+            and is_local
+            and all(
+                getattr(parent, "iter", None) is use
+                or getattr(parent, "test", None) is use
+                or isinstance(getattr(parent, "op", None), ast.Not)
+                or (scope.calls(parent, sorted, min, max, len, set, frozenset) and getattr(parent, "args", ()) == [use])
+                for use, parent in parents
+            )
+        )
+
+    def _gives_tuples(self, node: ast.expr) -> bool:
+        return self._scope.calls(node, zip, enumerate) or (
+            _is_items(node) and "items" not in self._effects.function_names
+        )
+
+    def _probe_all(self, arguments: list[ast.expr], probe: Any) -> None:
+        for argument in arguments:
+            if not isinstance(argument, ast.Starred):
+                self._probe(argument, probe)
+            else:
+                self._probe(argument.value, probes.all_ordered if probe is probes.ordered else probe, always=True)
+
+    def _probe(self, node: ast.expr, probe: Any, always: bool = False) -> None:
+        """Put `probe` around an expression, unless it is None or the syntax shows that it would record nothing."""
+        if probe is None or isinstance(node, ast.Constant):
+            return
+        if probe in (probes.ordered, probes.loose) and not always:
+            if probe is probes.ordered and isinstance(node, ast.GeneratorExp):
+                self._consumers[id(node)] = probe
+                return
+            is_sequence = isinstance(node, ast.Tuple | ast.List | ast.ListComp | ast.Lambda) or _is_slice(node)
+            if is_sequence or self._scope.calls(node, range, zip, enumerate, map, sorted, tuple, list, len):
+                return
+            if probe is probes.loose and self._gives_tuples(node):
+                return
+        self._edit(node, _use_order if probe is probes.ordered else lambda new: _call(probe, new))
+
+    def _edit(self, node: ast.AST, edit: Any) -> None:
+        """Add an edit. Parents are planned first, and their probes go around the node's own replacement."""
+        self.edits[id(node)].insert(0, edit)
+
+
+_LIBRARY_NAMES = LIBRARY_METHODS.union(dir(str), dir(int), NESTED_CALLS)
+
+
+def _children(node: ast.AST) -> list[ast.AST]:
+    return [node.iter, *node.ifs] if isinstance(node, ast.comprehension) else [node]
+
+
+def _fills_loose_value(node: ast.AST) -> bool:
+    is_stored = isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Store)
+    return is_stored or isinstance(node, ast.Yield) or getattr(node, "attr", "") == "setdefault"
+
+
+def _is_slice(node: ast.AST) -> bool:
+    return isinstance(node, ast.Subscript) and isinstance(node.slice, ast.Slice)
+
+
+def _is_items(node: ast.AST) -> bool:
+    return isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr == "items"
+
+
+def _has_distinct_keys(node: ast.DictComp) -> bool:
+    """Return whether equal keys of a dict comprehension mean equal items, as in `{k: f(v) for k, v in d.items()}`."""
+    target, source = node.generators[0].target, node.generators[0].iter
+    if _is_items(source) and isinstance(target, ast.Tuple):
+        target = target.elts[0]
+    names = [name.id for name in ast.walk(target) if isinstance(name, ast.Name)]
+    return len(node.generators) == 1 and len(set(names)) == len(names) and ast.unparse(target) == ast.unparse(node.key)
+
+
+def _collect_pairs(node: ast.DictComp) -> ast.expr:
+    pairs = ast.ListComp(ast.Tuple([node.key, node.value], ast.Load()), node.generators)
+    return _call(probes.build_dict_from_loose, ast.copy_location(pairs, node))
+
+
+_numbers = count()
+Unpacking = tuple[ast.expr, ast.expr]
+"""A flat tuple of targets, and the probed value that it unpacks."""
+
+
+def _split_target(target: ast.expr, unpackings: list[Unpacking]) -> ast.expr:
+    """Return a name in place of a tuple of targets, and add the steps that unpack it, each with a probe."""
+    if isinstance(target, ast.Starred):
+        return ast.Starred(_split_target(target.value, unpackings), ast.Store())
+    if not isinstance(target, ast.Tuple | ast.List):
+        return target
+    name, inner = f"__item{next(_numbers)}__", list[Unpacking]()
+    unpackings += [(_split_inner_targets(target, inner), _use_order(ast.Name(name, ast.Load()))), *inner]
+    return ast.Name(name, ast.Store())
+
+
+def _split_inner_targets(target: ast.expr, unpackings: list[Unpacking]) -> ast.expr:
+    if not isinstance(target, ast.Tuple | ast.List):
+        return target
+    before = len(unpackings)
+    flat = ast.Tuple([_split_target(part, unpackings) for part in target.elts], ast.Store())
+    if len(unpackings) > before and any(isinstance(part, ast.Attribute | ast.Subscript) for part in ast.walk(target)):
+        raise NotAnalysable("a nested assignment to items")  # the order of its assignments would change
+    return flat
+
+
+def _assignments(unpackings: list[Unpacking], where: ast.AST) -> Iterator[ast.stmt]:
+    return (ast.copy_location(ast.Assign([target], value), where) for target, value in unpackings)
+
+
+def _check_loop_target(loop: ast.For, split: Any = _split_target) -> ast.For:
+    unpackings: list[Unpacking] = []
+    loop.target = split(loop.target, unpackings)
+    loop.body[:0] = _assignments(unpackings, loop)
+    return loop
+
+
+def _check_inner_targets(loop: ast.For) -> ast.For:
+    return _check_loop_target(loop, _split_inner_targets)
+
+
+def _check_assignment(node: ast.Assign) -> list[ast.stmt]:
+    unpackings: list[Unpacking] = []
+    node.targets = [_split_inner_targets(target, unpackings) for target in node.targets]
+    return [node, *_assignments(unpackings, node)]
+
+
+def _check_clause_targets(node: Comprehension, gives_tuples: list[bool]) -> Comprehension:
+    clauses = []
+    for clause, is_tuple in zip(node.generators, gives_tuples, strict=True):
+        unpackings: list[Unpacking] = []
+        target = (_split_inner_targets if is_tuple else _split_target)(clause.target, unpackings)
+        clauses.append(ast.comprehension(target, clause.iter, [], 0))
+        clauses += [ast.comprehension(flat, ast.List([value], ast.Load()), [], 0) for flat, value in unpackings]
+        clauses[-1].ifs = clause.ifs
+    node.generators = clauses
+    return node

@@ -1,0 +1,216 @@
+"""Calls a user's model once instead of repeating the call, where its code shows that a repetition would find nothing.
+
+That needs three facts. The code reaches nothing nondeterministic (`reachable`, `effects`). No variable of the model has
+changed, which is compared after every call. And the call has not seen the order of a set (`order_probes`). The last is
+known only afterwards, so the caller repeats a call that `may_depend_on_sets`.
+"""
+
+from __future__ import annotations
+
+import weakref
+from collections.abc import Callable, Iterator
+from copy import copy
+from enum import Enum
+from types import CodeType, FunctionType
+from typing import Any
+
+from precede.models import Message, Model, Step
+from ..bytecode import original_code
+from ..identity import Shape, clear_form_cache, count_changeable, freeze, held_code, remember_form, shape_of
+from ..loading.user_code import redirect_stdout_to_stderr, user_code_lock
+from .effects import Effects
+from .layouts import Layouts
+from .order_probes import ADDRESS, LOOSE_MADE, OTHER_ORDER, SET_ORDER, ordered, seen
+from .probe_insertion import compile_with_probes
+from .reachable import NotAnalysable, ReachableObjects, is_frozen_dataclass, nested_code
+from .set_order import MAX_CACHED
+from .snapshots import STEP_METHODS, PureModel
+from .values import copy_value, is_plain
+
+MAX_WATCHED_ITEMS = 5000
+"""Comparing larger variables after each call would cost more than repeating the call."""
+
+
+class VariableChanged(Exception):
+    """A variable of the model has changed, so that no later call can be trusted without a test."""
+
+
+class Patch:
+    """The changes to a model that single calls need: code with probes, and cached forms of its frozen dataclasses.
+
+    At most one patch is applied at a time, and none while a call is checked in full.
+    """
+
+    applied: Patch | None = None
+
+    def __init__(self, codes: list[tuple[FunctionType, CodeType]], frozen: list[Shape]) -> None:
+        self.codes, self._frozen = codes, frozen
+
+    def apply(self) -> None:
+        """Apply this patch in place of any other."""
+        remove_patch()
+        Patch.applied = self
+        for function, code in self.codes:
+            original_code[function], function.__code__ = function.__code__, code
+        for shape in self._frozen:
+            shape.may_change = False
+
+    def remove(self) -> None:
+        """Undo `apply`, if this patch is applied."""
+        with user_code_lock:
+            if Patch.applied is self:
+                while original_code:
+                    function, code = original_code.popitem()
+                    function.__code__ = code
+                for shape in self._frozen:
+                    shape.may_change = True
+                if self._frozen:
+                    clear_form_cache()
+                Patch.applied = None
+
+
+def remove_patch() -> None:
+    """Give all functions of models their own code again."""
+    if Patch.applied:
+        Patch.applied.remove()
+
+
+class SingleCaller:
+    """Does the work of `PureModel.evaluate` after an analysis of the model. The constructor raises NotAnalysable."""
+
+    def __init__(self, pure: PureModel) -> None:
+        remove_patch()
+        self._pure, self._model = pure, pure.model
+        reachable = ReachableObjects(pure.model)
+        effects = Effects(reachable)
+        if reachable.has_caches and effects.changes_values:
+            raise NotAnalysable("a cache, whose results the model may change")
+        value_classes = [cls for cls in reachable.classes if not issubclass(cls, Model | Enum | type)]
+        for cls in value_classes if effects.assigns_attributes else ():
+            if shape_of(cls).may_change and not shape_of(cls).is_mutable and not is_frozen_dataclass(cls):
+                raise NotAnalysable(f"{cls.__name__}, which is not copied but can have attributes")
+        may_change = effects.changes_values or effects.has_default_dicts
+        self._live = [*reachable.containers] if may_change else []
+        self._dicts = [value for value in self._live if isinstance(value, dict)]
+        self._saved = [*map(copy, self._live)]
+        self._saved_keys = [*map(list, self._dicts)]
+        if effects.assigns_attributes:
+            self._live += reachable.namespaces.values()
+            self._saved += map(dict, reachable.namespaces.values())
+        if sum(map(len, self._saved)) > MAX_WATCHED_ITEMS:
+            raise NotAnalysable("large variables")
+        self._prints = any(function is print for function in reachable.library)
+        frozen = [shape_of(cls) for cls in value_classes if is_frozen_dataclass(cls)]
+        codes = compile_with_probes(reachable, effects)
+        self._patch = Patch(codes, [shape for shape in frozen if shape.may_change and not shape.is_mutable])
+        weakref.finalize(self, self._patch.remove)
+        versions = (version for function, code in codes for version in (function.__code__, code))
+        self._replaced_code = {inner for version in versions for inner in nested_code(version)}
+        self._held_code = 0
+        self._layouts = Layouts(pure.variables)
+        self._immutable: dict[int, Any] = {}
+        self._copiers: dict[int, tuple[Callable[[Any], Any], Any]] = {}
+        """These two classify recent arguments by address. They hold the value, so that its address stays taken."""
+
+    def evaluate(self, method: str, arguments: tuple[Any, ...]) -> Any:
+        """Return the result of one call. Raises VariableChanged, and whatever the model raises."""
+        if Patch.applied is not self._patch:
+            self._patch.apply()
+        seen[0] = 0
+        for value in arguments:
+            if id(value) not in self._immutable and type(value) is not Message:
+                arguments = (self._copy_each(*arguments),) if method == "joint" else self._copy_each(arguments)
+                break
+        if self._prints:
+            with redirect_stdout_to_stderr():
+                result = self._snapshot_result(method, getattr(self._model, method)(*arguments))
+        elif (result := getattr(self._model, method)(*arguments)) is not None:
+            result = self._snapshot_result(method, result)
+        if self._live != self._saved or (self._dicts and [*map(list, self._dicts)] != self._saved_keys):
+            raise VariableChanged
+        if len(held_code) != self._held_code:  # a function in a state would have two versions
+            if not self._replaced_code.isdisjoint(held_code):
+                raise VariableChanged
+            self._held_code = len(held_code)
+        return result
+
+    def may_depend_on_sets(self) -> bool:
+        """Return whether the last call has used the order of a set, or may have returned a dict in such an order."""
+        return bool(seen[0] & SET_ORDER or (seen[0] & LOOSE_MADE and (seen[0] & OTHER_ORDER or self._pure.is_mutable)))
+
+    def may_depend_on_dicts(self) -> bool:
+        """Return whether the last call may have used the order of a dict."""
+        return bool(seen[0] & (SET_ORDER | OTHER_ORDER))
+
+    def may_depend_on_addresses(self) -> bool:
+        """Return whether the last call may have used the address or the identity of an object."""
+        return bool(seen[0] & ADDRESS)
+
+    def _copy_each(self, values: tuple[Any, ...]) -> tuple[Any, ...]:
+        copies = []
+        for value in values:
+            if entry := self._copiers.get(id(value)):
+                value = entry[0](value)
+            elif id(value) not in self._immutable and type(value) is not Message:
+                value = self._copy_new(value)
+            copies.append(value)
+        return tuple(copies)
+
+    def _copy_new(self, value: Any) -> Any:
+        """Classify an argument, and return its copy. It may come from another process, so it is always inspected."""
+        if len(self._immutable) + len(self._copiers) >= MAX_CACHED:
+            self._immutable.clear()
+            self._copiers.clear()
+        match = self._layouts.match(value) if self._pure.is_mutable else None
+        if match is None and (is_plain(value) or not count_changeable(value)[0]):
+            self._immutable[id(value)] = value
+            return value
+        self._pure.is_mutable = True
+        copier, _ = self._copiers[id(value)] = match[0].copy if match else copy_value, value
+        return copier(value)
+
+    def _snapshot_result(self, method: str, result: Any) -> Any:
+        if method in STEP_METHODS:
+            if type(result) is Step:
+                return self._snapshot_step(method, result)
+            if (type(result) is list or type(result) is tuple) and len(result) == 1:
+                return (self._snapshot_step(method, result[0]),)
+            return self._pure.snapshot_result(method, ordered(result), self._snapshot_step)
+        if method.endswith("_facts") and isinstance(result, Iterator):
+            return [*result]  # now, while its code is watched
+        return self._pure.snapshot_result(method, result, self._snapshot_step)
+
+    def _snapshot_step(self, method: str, step: Any) -> Any:
+        """Return a snapshot of a step. Computing the canonical forms inspects it, and saves the search that work."""
+        if type(step) is not Step:
+            for part in step if isinstance(step, tuple) else ():
+                ordered(part)
+            return self._pure.snapshot_step(method, step)
+        state, packets, delivered, depends_on, name = step
+        is_normal = type(packets) is tuple and type(delivered) is tuple
+        if not is_normal:
+            if type(packets) not in (list, tuple) or type(delivered) not in (list, tuple):
+                ordered(packets)
+                ordered(() if isinstance(delivered, set | frozenset) else delivered)
+                return self._pure.snapshot_step(method, step)
+            packets, delivered = tuple(packets), tuple(delivered)
+        if not self._pure.is_mutable:
+            mutables: list[Any] = []
+            freeze(state, mutables)
+            for packet in packets:
+                freeze(packet, mutables)
+            if not mutables:
+                return step if is_normal else _new_tuple(Step, (state, packets, delivered, depends_on, name))
+        if packets:
+            packets = tuple([self._snapshot(method, packet, "packet") for packet in packets])
+        return _new_tuple(Step, (self._snapshot(method, state, "state"), packets, delivered, depends_on, name))
+
+    def _snapshot(self, method: str, value: Any, name: str) -> Any:
+        if (match := self._layouts.match(value)) is None:
+            return value if is_plain(value) else self._pure.snapshot(method, value, name)
+        self._pure.is_mutable = True
+        remember_form(snapshot := match[0].copy(value), match[1])
+        return snapshot
+
+
+_new_tuple = tuple.__new__
