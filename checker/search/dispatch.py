@@ -29,8 +29,16 @@ from .histories.applicability import explain_hand_over, explain_unsupported, nee
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
 from .outcome import CheckOutcome
+from .program_reduction import VIOLATION_FOUND, Guesser, may_guess
 from .program_search import search_program
-from .reduction import REDUCED_SEARCH, SHORTENING_STATES, merge_violations, search_states, without_violated
+from .reduction import (
+    REDUCED_SEARCH,
+    SHORTENING_STATES,
+    complete_reduced_result,
+    merge_violations,
+    search_states,
+    without_violated,
+)
 from .series import OnProgress, SearchSeries, SmallSearch
 from .vacuity_checks import add_sending_report, downgrade_unfinished_scenario
 
@@ -126,14 +134,22 @@ def _search_short_runs_first(problem: Problem, on_progress: OnProgress, series: 
     if first.complete or (first.distinct_states or 0) < INITIAL_SEARCH_STATES:
         return first
     if first.verdict == "violated":
-        return replace(first, stopped="a violation was found; --engine states goes on to decide the other properties")
+        return replace(first, stopped=VIOLATION_FOUND)
+    spent = first.seconds
+    if may_guess(problem):
+        guesser = Guesser(replace(problem, limits=replace(limits, spent=limits.spent + spent)), on_progress)
+        guessed, spent = guesser.search(), spent + guesser.seconds
+        if guessed is not None:
+            engines = _EngineRunner(replace(limits, spent=limits.spent + spent), on_progress, series)
+            result = complete_reduced_result(problem, engines.run_states, guessed)
+            return replace(result, seconds=spent + engines.seconds)
     program = problem.calls.program
     has_many_runs = program and (any(problem.bounds.faults) or program.answers.sends_extra_packets)
     if program and has_many_runs and not program.merge_states and not limits.is_nested:
         warnings.warn(MANY_RUNS_WARNING, stacklevel=1)
-    limits = replace(limits, spent=first.seconds)
-    result = _choose_engine_and_search(replace(problem, limits=limits), on_progress, series)
-    return replace(result, seconds=first.seconds + result.seconds)
+    problem = replace(problem, limits=replace(limits, spent=limits.spent + spent))
+    result = _choose_engine_and_search(problem, on_progress, series)
+    return replace(result, seconds=spent + result.seconds)
 
 
 @retry_with_forwarding

@@ -15,6 +15,7 @@ from precede.checker.core.result import JointEvent, PropertyResult, Result
 from .explicit.explore import explore
 from .outcome import CheckOutcome
 from .program_confirmation import confirm_program_result
+from .program_reduction import may_guess
 from .vacuity_checks import OnProgress
 
 Search = Callable[[Problem], Result]
@@ -36,6 +37,8 @@ def search_program(problem: Problem, program: Program, search: Search, on_progre
 
 def _search_and_confirm(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:
     def search_states(problem: Problem) -> Result:
+        if may_guess(problem):
+            return search(problem)
         calls, limits, scenario = problem.calls, problem.limits, problem.scenario
         return explore(
             calls, problem.bounds, problem.properties, limits=limits, scenario=scenario, on_progress=on_progress

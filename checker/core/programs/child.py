@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from precede.checker.support import portable
 from precede.checker.support.errors import SpecificationError
-from .control import CLOCK, MAX_REMARKS, NOTE, REMARK_PREFIX, WARNING, build_environment
+from .control import BULK_VARIABLE, CLOCK, MAX_REMARKS, NOTE, REMARK_PREFIX, WARNING, build_environment
 from .protocol import ProtocolViolation, excerpt, require_short
 
 STDERR_TAIL_BYTES = 8192
@@ -45,10 +45,16 @@ class ChildProcess:
     It is killed, with its descendants, by `close`, when this object is garbage-collected, or when Python exits.
     """
 
-    def __init__(self, words: Sequence[str], answer_limit: float, remarks: set[str] | None = None) -> None:
-        """Start the command `words`, without a shell. Raises SpecificationError if it cannot be started."""
+    def __init__(
+        self, words: Sequence[str], answer_limit: float, remarks: set[str] | None = None, is_bulk: bool = False
+    ) -> None:
+        """Start the command `words`, without a shell. Raises SpecificationError if it cannot be started.
+
+        With `is_bulk`, replies and remarks may be held back until the program has answered all that it has read.
+        """
         (its_input, self._input), (self._output, its_output) = os.pipe(), os.pipe()
         environment = build_environment(f"{os.fstat(its_input).st_ino} {os.fstat(its_output).st_ino}")
+        environment[BULK_VARIABLE] = "on" if is_bulk else "off"
         try:
             process = subprocess.Popen(
                 words, 0, None, its_input, its_output, subprocess.PIPE, env=environment, start_new_session=True

@@ -16,6 +16,8 @@ from pathlib import Path
 INJECTED = Path(__file__).parent / "injected"
 VARIABLE = "PRECEDE_CONTROL"
 """Holds the inodes of the two pipes; or "off", which the user may set; or "on", for any input and without remarks."""
+BULK_VARIABLE = "PRECEDE_BULK"
+"""The value "on" lets the injected code answer in blocks, without following the time and the seed of each input."""
 REMARK_PREFIX = b"#precede "
 CLOCK, RANDOM, CONTROLLED = "clock", "random", "controlled"
 """Remarks: the next answer may depend on the time; the program drew random numbers; the injected code is active."""

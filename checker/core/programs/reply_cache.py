@@ -72,6 +72,8 @@ class ReplyCache:
         """Whether the inputs have a seed and a time. They do not if the program refuses these fields."""
         self.steps: dict[tuple[int, Input | Jump], Step] = {}
         """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
+        self.exact: set[Node] = set()
+        """The states on which a guess has failed. `GuessedProgram` merges them with no others."""
         self.sets_timers = False
         self.is_rechecked = True
         """Whether a verdict "holds" waits for `recheck_determinism`, which takes a second."""
@@ -137,6 +139,7 @@ class ReplyCache:
 
     def clear(self) -> None:
         """Drop all cached replies, so that the next run begins with `init` again."""
+        self.exact = set()
         self.steps, self._roots, self._replies, self._representatives, self._lines = {}, {}, {}, {}, {None: TIMER_LINE}
 
     def root(self, me: int, processes: int) -> Node:

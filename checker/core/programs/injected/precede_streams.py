@@ -6,6 +6,7 @@ Threads and the timers of asyncio run in real time here; they are only reported.
 from __future__ import annotations
 
 import _thread
+import atexit
 import io
 import os
 import select
@@ -28,6 +29,11 @@ _reported: set[str] = set()
 _incoming = _outgoing = _rest = b""
 _main_thread = _thread.get_ident()
 _is_quiet = os.environ.get("PRECEDE_CONTROL") == "on"
+_is_bulk = os.environ.get("PRECEDE_BULK") == "on"
+"""Whether precede only wants to know if the clock or random numbers are used at all, and not in which step."""
+_held: list[bytes] = []
+_owed = 0
+"""In bulk mode: the output that is held back, and the number of inputs without an answer."""
 
 
 def _take_number(line: bytes, name: bytes) -> tuple[bytes, int | None]:
@@ -53,6 +59,20 @@ def _accept(line: bytes) -> bytes:
     return line + b"\n"
 
 
+def _accept_in_bulk(lines: list[bytes]) -> bytes:
+    """Return the inputs without their seeds and times. Only the very first ones take effect."""
+    global _is_bulk, _owed
+    if lines and "controlled" not in virtual.remarks:
+        _is_bulk = "asyncio" not in sys.modules  # its timers must be looked for after each step
+        if not _is_bulk:
+            return b"".join(map(_accept, lines))
+        _begin_step(1, virtual.EPOCH_NS // 10**6)
+        atexit.register(_release_output)  # so precede sees at which input the program has ended
+    _owed += len(lines)
+    heads = [line[: line.rindex(b',"seed":' if line.startswith(b'{"type":"init"') else b',"time":')] for line in lines]
+    return b"}\n".join([*heads, b""])
+
+
 def _begin_step(seed: int | None, milliseconds: int | None) -> None:
     virtual.reads = 0
     virtual.remarks.discard("clock")
@@ -75,7 +95,7 @@ def _read_input(size: int) -> bytes:
             data, _incoming = _incoming, b""
             return data
         *lines, _incoming = (_incoming + data).split(b"\n")
-        _rest = b"".join(map(_accept, lines))
+        _rest = _accept_in_bulk(lines) if _is_bulk else b"".join(map(_accept, lines))
     data, _rest = _rest[:size], _rest[size:]
     return data
 
@@ -103,12 +123,40 @@ def _write_output(data: bytes) -> int:
         text = b"".join([(_end_step() if _unanswered and line.strip() else b"") + line + b"\n" for line in lines])
         if len(_outgoing) > 100_000:  # too long for an answer, which precede will say
             text, _outgoing = text + _outgoing, b""
-        while text:
-            try:
-                text = text[_write(1, text) :]
-            except BlockingIOError:
-                _sleep(0.001)
+        _write_all(text)
     return len(data)
+
+
+def _write_in_bulk(data: bytes) -> int:
+    """Hold output back until all inputs that were read are answered; then write it, after the remarks on it."""
+    global _owed
+    if not _is_bulk:
+        return _write_output(data)
+    _held.append(data := bytes(data))
+    _owed -= data.count(b"\n")
+    if _owed <= 0 or len(_held) > 10_000:
+        _release_output()
+    return len(data)
+
+
+def _release_output() -> None:
+    global _owed
+    text, _owed = b"".join(_held), max(_owed, 0)
+    _held.clear()
+    virtual.note_random_use()
+    if "asyncio" in sys.modules:
+        virtual.remarks.add("asyncio")
+    new = virtual.remarks - _reported
+    _reported.update(new)
+    _write_all("".join([f"#precede {remark}\n" for remark in new]).encode() + text)
+
+
+def _write_all(text: bytes) -> None:
+    while text:
+        try:
+            text = text[_write(1, text) :]
+        except BlockingIOError:
+            _sleep(0.001)
 
 
 class _Output(io.RawIOBase):
@@ -120,8 +168,7 @@ class _Output(io.RawIOBase):
     def fileno(self) -> int:
         return 1
 
-    def write(self, data: bytes) -> int:
-        return _write_output(data)
+    write = staticmethod(_write_in_bulk if _is_bulk else _write_output)
 
 
 def _pass_time(seconds: float) -> None:
@@ -174,7 +221,7 @@ def install() -> None:
     virtual.install()
     virtual.replace_input(_read_input)
     virtual.replace_output(_Output)
-    virtual.patch(os, "write", lambda file, data: _write_output(data) if file == 1 else _write(file, data))
+    virtual.patch(os, "write", lambda file, data: _Output.write(data) if file == 1 else _write(file, data))
     virtual.patch(time, "sleep", virtual.Function(_pass_time))
     virtual.after_import("threading", _watch_threads)
     virtual.after_import("selectors", _watch_selectors)

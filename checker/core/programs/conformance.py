@@ -1,0 +1,140 @@
+"""Tests that a program gives the expected replies on all input sequences of an acyclic automaton.
+
+A program cannot be reset to an earlier state, so each longest sequence is sent whole, from `init` on. The sequences
+are streamed in chunks to one instance for each worker, and nothing is kept of them.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack
+from functools import lru_cache
+from itertools import chain
+from operator import attrgetter
+from typing import NamedTuple
+
+from precede.checker.support import portable
+from .child import ChildProcess
+from .nodes import Node, time_of_input
+from .pool import BATCH_WAIT_SECONDS, MAX_CHILDREN
+from .protocol import ProtocolViolation, add_stamp, parse_reply, remove_stamp
+
+CHUNK_SEQUENCES = 100
+"""The most sequences in one chunk."""
+PENDING_LINES = 4000
+"""An instance gets another chunk when it owes fewer replies than this."""
+
+
+class Continuations(NamedTuple):
+    """A state of the automaton: the inputs that may come next, and the numbers of all and of the longest sequences.
+
+    Each input is given as a `Node` that has it as its `event`, and the expected reply as its `reply`.
+    """
+
+    inputs: tuple[tuple[Node, Continuations], ...]
+    sequences: int
+    longest: int
+
+    @classmethod
+    def join(cls, inputs: Sequence[tuple[Node, Continuations]]) -> Continuations:
+        """Return the state with these inputs."""
+        longest = sum(rest.longest for _, rest in inputs)
+        return cls(tuple(inputs), sum(1 + rest.sequences for _, rest in inputs), longest or 1)
+
+
+Chunk = tuple[bytes, list[Node]]
+"""Input lines, and for each the node with the expected reply."""
+
+
+def list_chunks(root: Node, automaton: Continuations, has_stamps: bool) -> Iterator[Chunk]:
+    """Yield the longest input sequences of the process that starts in `root`."""
+    endings: dict[tuple[int, int], list[tuple[bytes, tuple[Node, ...]]]] = {}
+
+    def follow(state: Continuations, now: int) -> Iterator[tuple[bytes, Node, Continuations, int]]:
+        for node, rest in state.inputs:
+            assert node.parent is not None
+            then = now + time_of_input(node.me, node.parent, node.event) - node.parent.time
+            yield (add_stamp(remove_stamp(node.line)[0], then) if has_stamps else node.line) + b"\n", node, rest, then
+
+    def list_endings(state: Continuations, now: int) -> list[tuple[bytes, tuple[Node, ...]]]:
+        if (id(state), now) not in endings:
+            endings[id(state), now] = [
+                (line + lines, (node, *nodes))
+                for line, node, rest, then in follow(state, now)
+                for lines, nodes in list_endings(rest, then)
+            ] or [(b"", ())]
+        return endings[id(state), now]
+
+    stack: list[tuple[bytes, tuple[Node, ...], Continuations, int]] = [
+        (root.line + b"\n", (root,), automaton, root.time)
+    ]
+    while stack:
+        start, path, state, now = stack.pop()
+        if state.longest > CHUNK_SEQUENCES:
+            stack += [(start + line, (*path, node), rest, then) for line, node, rest, then in follow(state, now)]
+        else:
+            own = list_endings(state, now)
+            yield b"".join([start + lines for lines, _ in own]), [*chain.from_iterable(path + n for _, n in own)]
+
+
+def find_difference(
+    chunks: Iterator[Chunk], start: Callable[[], ChildProcess], must_stop: Callable[[int], bool]
+) -> list[Node] | None:
+    """Return a sequence, from its root on, whose last reply is missing or not the expected one; None if there is none.
+
+    `must_stop` gets the number of longest sequences sent, and ends the test early.
+    """
+    with ExitStack() as stack:
+        pending: dict[ChildProcess, deque[list[Node]]] = {}
+        for _ in range(min(MAX_CHILDREN, portable.worker_count())):
+            pending[child := start()] = deque()
+            stack.callback(child.close)
+        sent = 0
+        while not must_stop(sent):
+            for child, queue in pending.items():
+                while sum(map(len, queue)) < PENDING_LINES and (chunk := next(chunks, None)):
+                    child.write(chunk[0])
+                    queue.append(chunk[1])
+                    sent += chunk[1].count(chunk[1][0])
+                child.write(b"")
+            busy = [child for child, queue in pending.items() if queue]
+            if not busy:
+                break
+            time.sleep(BATCH_WAIT_SECONDS)
+            readable = [pipe for child in busy for pipe in child.readable]
+            portable.wait_for_pipes(readable, [pipe for child in busy for pipe in child.writable], 0.05)
+            for child in busy:
+                try:
+                    if not child.read():
+                        child.require_alive()
+                except ProtocolViolation:
+                    child.lines += [b""] * len(pending[child][0])
+                if difference := _compare_replies(child.lines, pending[child]):
+                    return difference
+    return None
+
+
+def _compare_replies(lines: list[bytes], queue: deque[list[Node]]) -> list[Node] | None:
+    """Remove the chunks whose replies are all in `lines`, with these. Return the sequence to a wrong reply, if any."""
+    while queue and len(lines) >= len(queue[0]):
+        nodes = queue.popleft()
+        if lines[: len(nodes)] != [*map(attrgetter("reply.line"), nodes)]:
+            for index, (node, line) in enumerate(zip(nodes, lines, strict=False)):
+                if line != node.reply.line and not _has_same_effect(line, node.reply.line):
+                    return nodes[max(i for i in range(index + 1) if nodes[i].parent is None) : index + 1]
+        del lines[: len(nodes)]
+        if lines and not queue:
+            return nodes[:1]
+    return None
+
+
+@lru_cache(maxsize=10_000)
+def _has_same_effect(one: bytes, other: bytes) -> bool:
+    """Return whether two replies differ at most in their layout and in the "state" that they report."""
+    try:
+        first, second = (parse_reply(line)._replace(line=b"", state=None) for line in (one, other))
+    except ProtocolViolation:
+        return False
+    return first == second

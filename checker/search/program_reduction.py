@@ -1,0 +1,186 @@
+"""Searches a program without following each order of its inputs through all global states.
+
+The search runs on a guess of which states behave alike (`GuessedProgram`). The guess is not trusted: a counterexample
+is replayed on the program itself, and "holds" requires that the program answers as guessed on every sequence of inputs
+that a process can get. docs/internals/reduction.md has the argument.
+"""
+
+from __future__ import annotations
+
+import warnings
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.programs import Program, ProgramError, control
+from precede.checker.core.programs.child import ChildProcess
+from precede.checker.core.programs.conformance import Continuations, find_difference, list_chunks
+from precede.checker.core.programs.guessing import GUESSES, GuessedProgram
+from precede.checker.core.programs.nodes import Node
+from precede.checker.core.properties import NO_FAILURE_PROPERTY, property_name
+from precede.checker.core.result import Detail, PropertyResult, Result
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.core.semantics.system import ImpossibleStep
+from precede.checker.support.clock import search_time
+from precede.checker.support.errors import ModelError
+from precede.checker.support.stop_reason import INTERRUPTED, StopReason
+from .explicit.explore import explore
+from .explicit.input_sequences import EndlessInputs, find_input_sequences
+from .explicit.reduced_search import NOTHING_REDUCED
+from .explicit.state_space import StateSpace
+from .reduction import REDUCED_SEARCH, may_reduce
+from .series import OnProgress
+
+MAX_GUESSED_STATES = 10_000_000
+"""A guess is given up after this many global states: a wrong one may have infinitely many."""
+MANY_SEQUENCES = 3_000_000
+"""The user is warned before the program is tested on more input sequences than this."""
+VIOLATION_FOUND = "a violation was found; --engine states goes on to decide the other properties"
+
+
+def may_guess(problem: Problem) -> bool:
+    """Return whether the problem has a program whose inputs can come in many orders, and a guess can be tested."""
+    program, bounds = problem.calls.program, problem.bounds
+    if program is None or program.merge_states or bounds.restarts or not may_reduce(problem):
+        return False
+    if control.CLOCK in program.answers.remarks or program.is_maelstrom(bounds.processes):
+        return False
+    has_repetitions = program.answers.sends_extra_packets or bounds.duplicates > 0
+    return has_repetitions and all(isinstance(item, str) or item is NO_FAILURE_PROPERTY for item in problem.properties)
+
+
+class Guesser:
+    """Tries one guess after another on a problem for which `may_guess` is true, within the problem's limits."""
+
+    def __init__(self, problem: Problem, on_progress: OnProgress) -> None:
+        assert problem.calls.program is not None
+        self._problem, self._on_progress = problem, on_progress
+        self._program: Program = problem.calls.program
+        self._started = search_time()
+
+    @property
+    def seconds(self) -> float:
+        """The time used so far."""
+        return search_time() - self._started
+
+    def search(self) -> Result | None:
+        """Return the result of the first guess that stands; None if none does. Raises ProgramError.
+
+        Its counterexamples need not be shortest, and a failure may be on inputs that no run has.
+        """
+        program = self._program
+        reports_state = program.start(1, self._problem.bounds.processes).reply.state is not None
+        for guess in GUESSES if reports_state else GUESSES[1:]:
+            model = GuessedProgram(program.command, timers=program.timers, original=program, guess=guess)
+            try:
+                with suppress(EndlessInputs, ModelError):
+                    if result := self._try_guess(model):
+                        return replace(result, reduced=True, seconds=self.seconds)
+            except ProgramError as error:
+                if error.is_step_failure or error.is_unknown_message:  # `search_program` finds out if a run has it
+                    raise
+                if error.inputs:
+                    error.inputs.unlink()
+                break
+            if control.CLOCK in program.answers.remarks:
+                break
+        return None
+
+    def _limits(self) -> Limits:
+        limits = self._problem.limits or Limits()
+        return replace(limits, states=MAX_GUESSED_STATES, spent=limits.spent + self.seconds)
+
+    def _try_guess(self, model: GuessedProgram) -> Result | None:
+        """Search the guessed program, and return the result if it is valid for the real one."""
+        problem = self._problem
+        calls = ModelCalls(replace(problem.calls.loaded, model=model), problem.bounds)
+        for search in (REDUCED_SEARCH, STATE_SEARCH):
+            result = explore(
+                calls, problem.bounds, problem.properties, keep=search.keep, limits=self._limits(),
+                on_progress=self._on_progress,
+            )  # fmt: skip
+            if result.stopped != NOTHING_REDUCED:
+                break
+        problem.calls.forwards |= calls.forwards
+        if real := [p for p in result.properties if self._is_real_violation(p)]:
+            stopped = result.stopped if result.stop_reason not in (None, StopReason.OTHER) else VIOLATION_FOUND
+            return _leave_open(result, stopped, real)
+        if result.stop_reason in (StopReason.TIME_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT):
+            return _leave_open(result, result.stopped, [])
+        if not result.complete or result.verdict == "violated" or control.CLOCK in model.answers.remarks:
+            return None
+        with LimitMonitor(self._limits(), self._on_progress) as watch:
+            sequences = None
+            try:
+                sequences = self._test_guess(model, calls, watch)
+            except Aborted:
+                watch.reason = watch.reason or INTERRUPTED
+            watch.finished = True
+        if watch.reason is not None:
+            stopped = watch.reason + ", while the program was tested on all orders of its inputs"
+            return None if stopped.reason is StopReason.STATE_LIMIT else _leave_open(result, stopped, [])
+        if sequences is None:
+            return None
+        note = f"states that seemed alike were searched as one, and were alike on all {sequences:,} sequences of inputs"
+        return replace(result, notes=(*result.notes, Detail(note)))
+
+    def _is_real_violation(self, found: PropertyResult) -> bool:
+        """Return whether the program itself makes the run of a counterexample, or gets stuck at the bound on timers."""
+        if found.witness is None:
+            return False
+        run = Run(self._problem.calls, self._problem.bounds, None)
+        monitor = Monitor(tuple(item for item in self._problem.properties if property_name(item) == found.name))
+        violated = monitor.wrong_at_start(run)
+        try:
+            for event in found.witness.schedule:
+                before = dict(run.locals)
+                violated = monitor.wrong_after(run, before, run.take(event))
+        except ImpossibleStep:
+            return False
+        is_late = found.name == "Delivery" and run.undelivered() and run.stopped_timers()
+        return bool(violated or monitor.is_stuck(run) or is_late)
+
+    def _test_guess(self, model: GuessedProgram, calls: ModelCalls, watch: LimitMonitor) -> int | None:
+        """Return the number of input sequences if the program answers as guessed on all of them; else None."""
+        bounds, answers = self._problem.bounds, model.answers
+        space = StateSpace(calls, bounds, None, judge_facts=False)
+        automata: dict[Node, Continuations] = {
+            model.start(p + 1, bounds.processes): find_input_sequences(space, p, watch) for p in range(bounds.processes)
+        }
+        sequences, longest = (sum(counts) for counts in zip(*(each[1:] for each in automata.values()), strict=True))
+        if sequences > MANY_SEQUENCES and not watch.limits.is_nested:
+            warnings.warn(
+                f"no violation among the states that seem alike; testing that they are takes {sequences:,} sequences "
+                'of inputs. Fewer --sends need fewer, and --merge-states trusts the program\'s "state" instead',
+                stacklevel=1,
+            )
+        watch.limits = replace(watch.limits, states=None)
+        answers.close()
+        # bulk mode is faster, but cannot tell which step has read the clock or drawn a random number
+        for is_bulk in (True, False)[answers.remarks != {control.CONTROLLED} or not answers.has_stamps :]:
+            remarks: set[str] = set() if is_bulk else answers.remarks
+            difference = find_difference(
+                chain.from_iterable(list_chunks(*each, answers.has_stamps) for each in automata.items()),
+                partial(ChildProcess, self._program.words, self._program.answer_limit, remarks, is_bulk),
+                lambda sent, remarks=remarks, is_bulk=is_bulk: (  # type: ignore[misc]
+                    watch.must_stop(sent, 0, longest - sent, 0)
+                    or control.CLOCK in remarks
+                    or (is_bulk and not remarks <= {control.CONTROLLED})
+                ),
+            )
+            if remarks <= {control.CONTROLLED}:
+                break
+        if difference:
+            model.keep_exact(difference[0], (node.event for node in difference[1:]))
+        return None if difference or control.CLOCK in answers.remarks else sequences
+
+
+def _leave_open(result: Result, stopped: str | None, violations: list[PropertyResult]) -> Result:
+    """Return the result of a guess that was not tested: all properties but the real `violations` are incomplete."""
+    properties = tuple(p if p in violations else PropertyResult(p.name, "incomplete") for p in result.properties)
+    return replace(result, properties=properties, complete=False, exhaustive=False, stopped=stopped, shortest=False)
