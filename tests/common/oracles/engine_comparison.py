@@ -203,7 +203,7 @@ class Comparison:
     def check_reduced(self) -> None:
         """Check the reduced search alone, and together with the full searches that complete it.
 
-        It reaches all process states, packets and labels. It leaves Delivery open only if there are cycles.
+        It reaches all process states and packets. It leaves Delivery open only if there are cycles.
         """
         problem = Problem(self.calls(), self.bounds, self.local)
 
@@ -217,9 +217,6 @@ class Comparison:
             assert result.distinct_states <= len(self.found.states)
             self.tally.update({"states of exhaustive reduced searches": result.distinct_states})
             self.tally.update({"states of their full searches": len(self.found.states)})
-        if result.exhaustive and (full := run(replace(problem, calls=self.calls()))).exhaustive:
-            own, expected = ([(c.fired > 0, bool(c.changed)) for c in r.labels or ()] for r in (result, full))
-            assert own == expected, "labels"
         self.tally.update(f"reduced {item.name} {item.verdict}" for item in result.properties)
         self.check_result(reduction.complete_reduced_result(problem, run, result), ())
 

@@ -20,9 +20,11 @@ import pytest
 
 import random_problems
 import reference_explorer
-from engine_comparison import compare_engines, compare_reduction
+from engine_comparison import Comparison, compare_engines, compare_reduction
 from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.search.explicit import reduced_search
+from precede.checker.search.explicit.enabled_actions import SystemConfig
 from random_problems import draw_problem, draw_resending_problem
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
@@ -60,6 +62,33 @@ def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(ModelCalls, "receive", lambda *arguments: receive(*arguments)[:1])
     branching = (seed for seed in SEEDS if draw_problem(seed).model.has("branch receive"))
     assert any("AssertionError" in line for seed in branching for line in compare_engines(seed, Counter()))
+
+
+def without_faults(**faults: int) -> Any:
+    """Return the kernel of the reduced search, changed so that it has no such deferred faults."""
+    expand = reduced_search.expand_reduced
+    return lambda *arguments: expand(*(a._replace(**faults) if isinstance(a, SystemConfig) else a for a in arguments))
+
+
+UNSOUND_REDUCTIONS = {
+    "no test of stability": (74, "mark_unstable_receipts", lambda search: False),
+    "no cycle condition": (79, "has_fair_component", lambda *arguments: False),
+    "no deferred losses": (48, "expand_reduced", without_faults(losses=0)),
+    "no deferred duplicates": (59, "expand_reduced", without_faults(duplicates=0)),
+}
+"""For each mistake, a seed that exposes it, and the attribute of `reduced_search` to replace."""
+
+
+@pytest.mark.parametrize("mistake", UNSOUND_REDUCTIONS)
+def test_the_reduction_agrees_with_the_reference_and_an_unsound_one_does_not(
+    mistake: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    seed, name, replacement = UNSOUND_REDUCTIONS[mistake]
+    comparison = Comparison(seed, tmp_path, Counter(), draw_resending_problem)
+    comparison.check_reduced()
+    monkeypatch.setattr(reduced_search, name, replacement)
+    with pytest.raises(AssertionError, match="'holds'.*violated"):
+        comparison.check_reduced()
 
 
 @pytest.mark.sweep
