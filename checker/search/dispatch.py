@@ -35,6 +35,7 @@ from .reduction import (
     REDUCED_SEARCH,
     SHORTENING_STATES,
     complete_reduced_result,
+    may_reduce,
     merge_violations,
     search_states,
     without_violated,
@@ -320,6 +321,8 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
     Histories count a process state again for each way in which acknowledgements led to it, so either engine may win.
     """
     names = set(map(property_name, problem.properties))
+    if problem.bounds.losses and "Delivery" in names and may_reduce(problem):  # histories would leave it open
+        return False
     with suppress(ModelError, PropertyError):
         for sends in range(2, problem.bounds.sends) if problem.scenario is None else ():
             trial = engines.run_trial(sends, "states", SMALL_PROBLEM_STATES)

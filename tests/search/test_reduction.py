@@ -92,8 +92,8 @@ def test_a_counterexample_is_called_shortest_only_if_a_full_search_has_found_it(
 def test_a_call_that_no_run_makes_is_neither_an_error_nor_coverage(tmp_path):
     for name, statement in (("fails", "1 / 0"), ("idles", "pass")):
         (file := tmp_path / f"{name}.py").write_text(NOTICE.replace("LATE", statement))
-        result = check(str(file), processes=2, sends=1, channel="fifo-delivery").result
+        result = check(f"{file}:Notice", processes=2, sends=1, channel="fifo-delivery").result
         assert result.reduced and result.verdict == "holds" and result.labels[0].fired == 0
-    assert check(str(file), processes=2, sends=1).result.labels[0].fired
+    assert check(f"{file}:Notice", processes=2, sends=1).result.labels[0].fired
     with pytest.raises(ModelError, match="ZeroDivisionError"):
-        check(str(tmp_path / "fails.py"), processes=2, sends=1)
+        check(f"{tmp_path}/fails.py:Notice", processes=2, sends=1)

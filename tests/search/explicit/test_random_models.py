@@ -87,7 +87,7 @@ def test_the_reduction_agrees_with_the_reference_and_an_unsound_one_does_not(
     comparison = Comparison(seed, tmp_path, Counter(), draw_resending_problem)
     comparison.check_reduced()
     monkeypatch.setattr(reduced_search, name, replacement)
-    with pytest.raises(AssertionError, match="'holds'.*violated"):
+    with pytest.raises(AssertionError, match=r"'holds'.*violated"):
         comparison.check_reduced()
 
 
