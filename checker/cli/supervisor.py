@@ -21,13 +21,11 @@ from typing import NoReturn
 import click
 
 from precede.checker.support.errors import ModelError
-from precede.checker.support.portable import available_signals, can_fork
+from precede.checker.support.portable import available_signals, can_fork, die_with_parent
 
 FORWARDED_SIGNALS = available_signals("SIGINT", "SIGTERM", "SIGHUP")
 CRASH_SIGNALS = available_signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")
 """Signals that mean that a process has crashed."""
-SET_PARENT_DEATH_SIGNAL = 1
-"""PR_SET_PDEATHSIG of Linux."""
 
 PING_TIMEOUT = 10.0
 """Seconds from Ctrl-C to the first ping, and from a ping to its deadline."""
@@ -60,7 +58,7 @@ def fork_supervised(file: Path) -> None:
         _exit_like_child(Child(child, reader), file)
     os.close(reader)
     _status_pipes.append((os.getpid(), writer))
-    _die_with_parent(parent)
+    die_with_parent(parent)
     signal.signal(signal.SIGCHLD, child_handler)
     signal.signal(signal.SIGUSR1, lambda *_: _send(ALIVE))
     signal.pthread_sigmask(signal.SIG_SETMASK, mask)
@@ -75,16 +73,6 @@ def _send(message: bytes) -> None:
     for process, writer in _status_pipes:
         if process == os.getpid():
             os.write(writer, message)
-
-
-def _die_with_parent(parent: int) -> None:
-    """Have the system kill this process when its parent is killed."""
-    import ctypes
-
-    with suppress(OSError, AttributeError):
-        ctypes.CDLL(None).prctl(SET_PARENT_DEATH_SIGNAL, int(signal.SIGKILL))
-    if os.getppid() != parent:
-        os._exit(ModelError.exit_code)
 
 
 class Child:

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from types import FrameType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from precede.checker.support.clock import paused_for, search_time
 from precede.checker.support.errors import Stop
@@ -21,10 +21,13 @@ from precede.checker.support.progress import counted as counted
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
 from .loading.user_code import find_user_call_frame
 
+if TYPE_CHECKING:
+    from precede.checker.support.process_pool import ProcessPool
+
 
 @dataclass(frozen=True)
 class Limits:
-    """Limits of one search; None means unlimited. `memory_bytes` is the resident size of the whole process."""
+    """Limits of one search; None means unlimited. `memory_bytes` counts this process and its workers."""
 
     states: int | None = None
     seconds: float | None = None
@@ -82,6 +85,11 @@ class Aborted(Stop):
         super().__init__(f"{paused_for() or 'the last call of the model'} was broken off")
 
 
+def active_monitor() -> LimitMonitor | None:
+    """Return the monitor of the search that this thread is running, if any."""
+    return _innermost.get()
+
+
 class LimitMonitor:
     """Decides when a search must stop, and records why in `reason`.
 
@@ -100,8 +108,10 @@ class LimitMonitor:
         self._has_alarm = False
         self._running_call: FrameType | None = None
         self._outer = _innermost.get() if limits.is_nested else None
+        self._pool: ProcessPool | None = None
 
     def __enter__(self) -> LimitMonitor:
+        self._enclosing = _innermost.get()
         self._token = _innermost.set(self)
         if threading.current_thread() is threading.main_thread() and not self.limits.is_nested:
             for number in (signal.SIGINT, signal.SIGTERM):
@@ -120,8 +130,23 @@ class LimitMonitor:
         _innermost.reset(self._token)
         if self._has_alarm:
             set_alarm(0)
-        for number, handler in self._old_handlers.items():
-            signal.signal(number, handler)
+        try:
+            if self._pool:
+                self._pool.stop()
+        finally:
+            for number, handler in self._old_handlers.items():
+                signal.signal(number, handler)
+
+    def replace_pool(self, pool: ProcessPool | None) -> None:
+        """Stop the workers of this search and of the enclosing ones; `pool` takes their place until the end."""
+        if self._enclosing:
+            self._enclosing.replace_pool(None)
+        if self._pool:
+            self._pool.stop()
+        self._pool = pool
+
+    def _memory(self) -> int:
+        return current_memory() + (self._pool.memory() if self._pool else 0)
 
     def _on_interrupt(self, number: int, frame: FrameType | None) -> None:
         record_signal(number)
@@ -178,6 +203,6 @@ class LimitMonitor:
         if self.limits.states is not None and states >= self.limits.states:
             limit = counted(self.limits.states, "state")
             self.reason = Stopped(f"the limit of {limit} was reached", StopReason.STATE_LIMIT)
-        elif (memory := self.limits.memory_bytes) is not None and current_memory() > memory:
+        elif (memory := self.limits.memory_bytes) is not None and self._memory() > memory:
             self.reason = Stopped(f"the memory limit of {memory:,} bytes was reached", StopReason.MEMORY)
         return self.reason is not None

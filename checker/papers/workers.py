@@ -13,8 +13,7 @@ from dataclasses import dataclass
 from typing import TextIO
 
 from precede.checker.core.trace import Trace
-from precede.checker.search.explicit import parallel_calls
-from precede.checker.support.portable import can_fork, cpu_count, reuse_freed_memory
+from precede.checker.support.portable import can_fork, cpu_count, reuse_freed_memory, use_workers
 from .tasks import TaskResult, deserialize_result, serialize_result
 
 MAX_WORKERS = 8
@@ -174,9 +173,9 @@ def _serve(jobs: Sequence[Job], job_reader: int, result_writer: int) -> None:
         os.setsid()  # only the main process handles Ctrl-C
         for number in (signal.SIGTERM, signal.SIGHUP):
             signal.signal(number, signal.SIG_DFL)
-        parallel_calls.forking_disabled = True
         reuse_freed_memory()
         with (
+            use_workers(1),
             os.fdopen(job_reader, encoding="utf-8") as numbers,
             os.fdopen(result_writer, "w", encoding="utf-8") as results,
         ):

@@ -154,6 +154,33 @@ def release_memory() -> None:
         ctypes.CDLL(None).malloc_trim(0)
 
 
+def own_memory(process: int) -> int:
+    """Return the bytes that a process adds to the memory in use. On Linux, a page shared by k processes counts 1/k."""
+    with suppress(OSError, ValueError, IndexError):
+        return int(Path(f"/proc/{process}/smaps_rollup").read_text().partition("\nPss:")[2].split()[0]) * 1024
+    return current_memory(process)
+
+
+def die_with_parent(parent: int) -> None:
+    """End this process when its parent, which has the id `parent`, is killed."""
+    import ctypes
+
+    set_parent_death_signal = 1
+    with suppress(OSError, AttributeError):
+        if sys.platform == "linux" and not ctypes.CDLL(None).prctl(set_parent_death_signal, int(signal.SIGKILL)):
+            if os.getppid() != parent:
+                os.kill(os.getpid(), signal.SIGKILL)
+            return
+    import psutil
+
+    def watch() -> None:
+        with suppress(psutil.NoSuchProcess):
+            psutil.Process(parent).wait()
+        os._exit(1)
+
+    threading.Thread(target=watch, daemon=True).start()
+
+
 def free_memory(cgroup: Path = Path("/sys/fs/cgroup")) -> int:
     """Return the bytes that this process can still allocate without swapping or exceeding its container's limit."""
     import psutil

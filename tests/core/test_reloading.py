@@ -12,14 +12,13 @@ from pathlib import Path
 
 import pytest
 
+from forced_workers import force_workers
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import parallel_calls
 from precede.checker.search.histories import explore_histories
-from two_processors import allow_second_process
 
 USER_MODEL = """
 from __future__ import annotations
@@ -41,40 +40,23 @@ class Eager(Model):
 """
 
 
-@pytest.fixture
-def helped(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
-    """Make searches fork a helper process for batches of 20 model calls. Return a list that records, for each use of
-    the helper, whether it replied."""
-    answered: list[bool] = []
-    end = parallel_calls.WorkerProcess.end
-
-    def recording_end(self: parallel_calls.WorkerProcess) -> parallel_calls.WorkerReply | None:
-        part = end(self)
-        answered.append(part is not None)
-        return part
-
-    monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 20)
-    monkeypatch.setattr(parallel_calls, "BLOCK_SIZE", 8)
-    allow_second_process(monkeypatch)
-    monkeypatch.setattr(parallel_calls.WorkerProcess, "end", recording_end)
-    return answered
-
-
-def test_the_first_of_several_models_is_explored_with_a_second_process(helped: list[bool]) -> None:
+def test_the_first_of_several_models_is_explored_with_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    log = force_workers(monkeypatch)
     loaded = [load_model(*spec) for spec in [("ks",), ("ks", ["KS-2a"]), ("jang",), ("ks",), ("ks-hardware",)]]
     two = Bounds(3, 2)
     results = [explore_histories(ModelCalls(one, two), two, ("CausalOrder",)) for one in (loaded[0], loaded[3])]
     assert [result.verdict for result in results] == ["holds"] * 2
     assert results[0].labels == results[1].labels
-    assert len(helped) >= 2 and all(helped)
+    assert log.merged >= 2 and not log.has_given_up
 
 
-def test_a_claim_is_decided_by_all_its_evidence_with_a_second_process(
-    helped: list[bool], capsys: pytest.CaptureFixture[str]
+def test_a_claim_is_decided_by_all_its_evidence_with_workers(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    log = force_workers(monkeypatch)
     assert run(["claims", "C-B-4", "--check"]) == 0
     assert "1 row, 0 differences" in capsys.readouterr().out
-    assert helped and all(helped)
+    assert log.merged and not log.has_given_up
 
 
 def test_values_of_files_that_changed_or_share_a_name_are_still_pickled(tmp_path: Path) -> None:

@@ -261,6 +261,15 @@ class ModelCalls(ContractChecker):
         """
         return self._fills_dict_from_set
 
+    @property
+    def is_mutable(self) -> bool:
+        """Whether a mutable value has occurred, so that calls get copies. A worker process must be told."""
+        return self._pure.is_mutable
+
+    @is_mutable.setter
+    def is_mutable(self, value: bool) -> None:
+        self._pure.is_mutable = value
+
     def adopt_findings(self, findings: str | None) -> None:
         """Take over the `findings` of another process. Raises ImpureModel if a stored call contradicts them."""
         if findings and not self._fills_dict_from_set:

@@ -80,7 +80,8 @@ class BlockSearch(Search):
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self.workers = (self.new_buffers(1),)
-        self.threads = ThreadPool(self.watch.limits.worker_count, self.space.caller.is_busy)
+        self.threads = ThreadPool(self.watch.limits.worker_count, self.space.caller.busy_workers)
+        self.space.caller.before_fork = self.threads.close
         self.buffers = BlockBuffers(self, 2, 32)
 
     def block_size(self, stored: int, level: int = 0) -> int:

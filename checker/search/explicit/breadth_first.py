@@ -7,7 +7,7 @@ the parent and the action, to rebuild counterexamples. With signals, buffers or 
 One bit of a state's hash assigns it to one of two halves of its level. The threads expand a block of states (`blocks`),
 and insert its successors into the halves (`visited`) while the main thread computes the local steps that were missing.
 
-`CallPrefetcher` lets a worker process call the model for later states of the level meanwhile. Local steps are still
+`CallPrefetcher` lets the workers call the model for later states of the level meanwhile. Local steps are still
 added block by block, so the states, their order and the counterexamples stay the same.
 
 A *local step* is one process's reaction to a send or a packet. An *action* is the number of a transition.
@@ -37,11 +37,11 @@ PREFETCH_BATCH_SIZE = 2500
 def should_prefetch_calls(search: Search, rows: int) -> bool:
     """Return whether to prefetch the model calls for a level with `rows` states.
 
-    Only built-in models get a worker process. A rendezvous receives packets that are in no state vector, and could so
+    A program gets no workers. A rendezvous receives packets that are in no state vector, and could so
     read a result that is still being computed.
     """
     space = search.space
-    return rows > search.block and space.calls.loaded.built_in and space.system.channel != RENDEZVOUS
+    return rows > search.block and not space.calls.program and space.system.channel != RENDEZVOUS
 
 
 class CallPrefetcher:

@@ -1,16 +1,18 @@
 """Stores the results of model calls as integer arrays, and interns the model's states, packets and messages.
 
 A call returns a list of alternative steps. `answers` has one entry for each; it points into `copied` for the *copies*
-(packets and control signals) that the step transmits, and into `delivered` for the messages that it delivers. Results
-that a worker process computed are renumbered and merged here.
+(packets and control signals) that the step transmits, and into `delivered` for the messages that it delivers. A worker
+process stores each block of calls in a `ResultStore` of its own, which is renumbered and merged here.
 """
 
 from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from copy import copy as shallow_copy
 from enum import StrEnum
-from typing import NamedTuple, TypeVar
+from itertools import count, repeat
+from typing import Any, NamedTuple, TypeVar, overload
 
 import numpy as np
 
@@ -19,19 +21,22 @@ from precede.checker.core.identity import freeze
 from precede.checker.core.incarnations import tag_of
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.protocols import AtomicDelivery, OptionalStep, messages_in
+from precede.checker.core.value_keys import KeyCodec
 from precede.checker.support.errors import ModelError
 from precede.models import Fact, Joint, Message, Packet, Signal, State, Step
 from .local_steps import Copies
 from .protocol_tables import ATOMIC, OPTIONAL
 from .successors import MAX_ALTERNATIVES
-from .tables import Array, CallResults, FactMasks, Messages, Pool, append, reserve
+from .tables import Array, CallResults, FactMasks, Messages, Pool, append
 
-Value = TypeVar("Value", bound=Hashable)
+Value = TypeVar("Value")
 
 COLUMNS = len(CallResults._fields) - 1
 """The number of integers that one alternative occupies in `CallResults`."""
 
-BITS = [np.uint64(1 << bit) for bit in range(64)]
+MAX_RECENT_MESSAGES = 1 << 12
+_ENCODED: Any = object()
+"""Stands for a value of which only the key is stored."""
 
 
 class _Crashed(StrEnum):
@@ -42,47 +47,73 @@ CRASHED = _Crashed.crashed
 """The model state of a crashed process, number `CRASHED_ID`. Test with `is`: a model may use the same string."""
 
 
-class TableSizes(NamedTuple):
-    """A snapshot of the lengths of the tables in `ResultStore`."""
+class ValueTable(Sequence[Value]):
+    """Interned values by number. One that was added as a key is decoded when it is first read."""
 
-    states: int
-    copies: int
-    messages: int
-    answers: int
-    copied: int
-    delivered: int
+    def __init__(self, encode: Callable[[Any], Hashable], codec: KeyCodec, keys: Sequence[Any], keeps: bool) -> None:
+        """The table starts with the values of `keys`. Unless it `keeps` the values, `intern` stores only their keys."""
+        self._encode, self._decode, self._keeps = encode, codec.decode, keeps
+        self.keys = list(keys)
+        self._values: list[Value] = [_ENCODED] * len(keys)
+        self._numbers = dict(zip(keys, range(len(keys)), strict=True))
 
+    def __len__(self) -> int:
+        return len(self.keys)
 
-class InternedValues(NamedTuple):
-    """The model states, copies and messages interned since a snapshot, in the order of their numbers."""
+    @overload
+    def __getitem__(self, number: int) -> Value: ...
+    @overload
+    def __getitem__(self, number: slice) -> list[Value]: ...
+    def __getitem__(self, number: Any) -> Any:
+        value = self._values[number]
+        if value is _ENCODED:
+            value = self._values[number] = self._decode(self.keys[number]) if self.keys[number] else CRASHED
+        elif type(number) is slice:
+            return [self[index] for index in range(len(self))[number]]
+        return value
 
-    states: list[State]
-    copies: list[Packet | Signal]
-    messages: list[Message]
+    def intern(self, value: Value) -> int:
+        """Return the number of a value, adding it if it is new."""
+        key = self._encode(value)
+        number = self._numbers.get(key)
+        if number is None:
+            number = self._numbers[key] = len(self.keys)
+            self.keys.append(key)
+            self._values.append(value if self._keeps else _ENCODED)
+        return number
+
+    def intern_keys(self, keys: list[Any]) -> Array:
+        """Like `intern`, for the distinct keys of several values."""
+        numbers = np.fromiter(map(self._numbers.get, keys, repeat(-1)), np.int32, len(keys))
+        places = np.flatnonzero(numbers < 0)
+        new, first = [keys[place] for place in places.tolist()], len(self.keys)
+        numbers[places] = np.arange(first, first + len(new))
+        self._numbers.update(zip(new, count(first)))
+        self.keys += new
+        self._values += [_ENCODED] * len(new)
+        return numbers
+
+    def keys_of(self, numbers: Array) -> list[Any]:
+        """Return the keys of the values with these numbers."""
+        return list(map(self.keys.__getitem__, numbers.tolist()))
 
 
 class ResultBlock(NamedTuple):
-    """The worker process's results for one block of calls.
+    """The results of one block of calls, as stored by a worker process. Its numbers and indices are its own.
 
-    `values` has the first alternative of each call, and `marks` the label coverage. Indices start at 0 in every block.
+    `values` is what `StateSpace.make_calls` returned. `states`, `copies` and `messages` are the keys of the values that
+    the results added. `most`: the most alternatives, deliveries and packets in one result.
     """
 
-    answers: Array  # (COLUMNS): the columns of `CallResults`
-    copied: Array
-    delivered: Array
-    values: Array
-    marks: dict[bytes, int]
-
-
-class WorkerReply(NamedTuple):
-    """Everything that the worker process returns for one batch.
-
-    `new`: the values that it interned. `most`: the most alternatives, deliveries and packets in one result.
-    """
-
-    new: InternedValues
+    values: Sequence[int]
+    answers: array[int]
+    copied: array[int]
+    delivered: array[int]
+    kinds: dict[int, int]
+    states: list[Any]
+    copies: list[Any]
+    messages: list[Any]
     most: tuple[int, int, int]
-    blocks: list[ResultBlock]
 
 
 class ResultStore:
@@ -95,17 +126,11 @@ class ResultStore:
         self.calls = calls
         self.bounds = bounds
         self.check_facts = judge_facts
-        self.states: list[State] = [CRASHED]
-        self.copies: list[Packet | Signal] = []
-        self.messages: list[Message] = []
+        self.codec = KeyCodec()
+        self._words = words
+        self._start_tables([b""], [], keeps_values=True)
         self.no_dependency = -1
         """The entry of `CallResults.depends` for a step without `depends_on`; see `track_delivery_order`."""
-        self.max_alternatives = 1
-        self.max_delivered = 1
-        self.max_transmitted = 1
-        self._state_numbers: dict[Hashable, int] = {}
-        self._copy_numbers: dict[Hashable, int] = {}
-        self._message_numbers: dict[Hashable, int] = {}
         self._set_numbers = {dests: number for number, dests in enumerate(sets)}
         self.answers = CallResults(_empty(), _empty(), _empty(), _empty(), _empty(), _empty(), _empty(), _counter())
         self.copied = Pool(_empty(), _counter())
@@ -115,17 +140,24 @@ class ResultStore:
         masks = (0, bounds.processes, words)
         self.state_facts = FactMasks(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _counter())
         self.copy_facts = FactMasks(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _counter())
-        self._store_facts(self.state_facts, ())
+        self.store_facts([0], 1)
         self.forwards = calls.forwards
         self.kinds = np.zeros(0, np.int32)
         self.first_named = Pool(np.zeros(1, np.int32), np.ones(1, np.int64))
         self.named = Pool(_empty(), _counter())
         """These three are described in `ProtocolTables`."""
         self.max_named = 0
+
+    def _start_tables(self, states: Sequence[Any], copies: Sequence[Any], keeps_values: bool) -> None:
+        """Begin with no results, and the values that have these keys. The empty key stands for CRASHED."""
+        encode = _key_in_this_process if self.calls.program else self.codec.encode
+        self.states: ValueTable[State] = ValueTable(encode, self.codec, states, keeps_values)
+        self.copies: ValueTable[Packet | Signal] = ValueTable(encode, self.codec, copies, keeps_values)
+        self.messages: ValueTable[Message] = ValueTable(encode, self.codec, (), keeps_values)
+        self._recent_messages: dict[int, tuple[int, Message]] = {}
+        self.max_alternatives = self.max_delivered = self.max_transmitted = 1
         self._flushed: tuple[int, ...] = (0, 0, 0)
-        self._new = array("i")
-        self._new_copied: list[int] = []
-        self._new_delivered: list[int] = []
+        self._clear_pending()
 
     def store(self, alternatives: Sequence[Step]) -> int:
         """Store the result of one call; return the index of its first alternative in `answers`, or -1 if none."""
@@ -142,30 +174,29 @@ class ResultStore:
             if type(step) is OptionalStep or type(messages) is AtomicDelivery:
                 self._mark_next_answer(step)
             slices = copied + len(self._new_copied), len(packets), delivered + len(self._new_delivered), len(messages)
-            self._new.fromlist([self.intern_state(state), 0 if step is last else 1, depends, *slices])
+            self._new.fromlist([self.states.intern(state), 0 if step is last else 1, depends, *slices])
             if packets:
                 if len(packets) > self.max_transmitted:
                     self.max_transmitted = len(packets)
                     self.calls.require_few_packets(packets)
-                self._new_copied += map(self.intern_copy, packets)
+                self._new_copied.extend(map(self.copies.intern, packets))
             if messages:
                 if len(messages) > self.max_delivered:
                     self.max_delivered = len(messages)
-                self._new_delivered += map(self._intern_message, messages)
+                for message in messages:
+                    self._new_delivered.append(self._intern_message(message))
         return first
 
     def _mark_next_answer(self, step: Step) -> None:
         """Record that the alternative which is stored next is optional, or delivers atomically."""
         answer = self._flushed[0] + len(self._new) // COLUMNS
-        self.calls.delivers_atomically |= type(step.delivered) is AtomicDelivery
-        if answer >= len(self.kinds):
-            self.kinds = np.pad(self.kinds, (0, answer + 1))
-        self.kinds[answer] = OPTIONAL * (type(step) is OptionalStep) | ATOMIC * (type(step.delivered) is AtomicDelivery)
+        is_optional, is_atomic = type(step) is OptionalStep, type(step.delivered) is AtomicDelivery
+        self._new_kinds[answer] = OPTIONAL * is_optional | ATOMIC * is_atomic
 
     def store_joint(self, alternatives: Sequence[Joint]) -> list[list[int]]:
         """Intern the model states of each alternative of a joint step, and return their numbers."""
         self._update_max_alternatives(len(alternatives))
-        return [[self.intern_state(state) for state in joint.states] for joint in alternatives]
+        return [[*map(self.states.intern, joint.states)] for joint in alternatives]
 
     def _update_max_alternatives(self, count: int) -> None:
         if count > MAX_ALTERNATIVES:
@@ -173,20 +204,25 @@ class ResultStore:
         self.max_alternatives = max(self.max_alternatives, count)
 
     def flush(self) -> None:
-        """Bring the arrays up to date."""
+        """Bring the arrays up to date, except for the facts."""
         listed = self.answers.size[0], self.copy_table.size[0], self.message_table.size[0]
         if not self._new and listed == (self._flushed[0], len(self.copies), len(self.messages)):
             return
         append(self.answers, *np.array(self._new, np.int32).reshape(-1, COLUMNS).T)
         append(self.copied, np.array(self._new_copied, np.int32))
         append(self.delivered, np.array(self._new_delivered, np.int32))
+        if self._new_kinds:
+            if (last := max(self._new_kinds)) >= len(self.kinds):
+                self.kinds = np.pad(self.kinds, (0, last + 1))
+            self.kinds[list(self._new_kinds)] = list(self._new_kinds.values())
+            self.calls.delivers_atomically |= any(kind & ATOMIC for kind in self._new_kinds.values())
         self._clear_pending()
         self._flushed = tuple(int(table.size[0]) for table in (self.answers, self.copied, self.delivered))
         new = self.copies[int(self.copy_table.size[0]) :]
         payloads = [self._intern_message(c.message) if isinstance(c, Packet) else -1 for c in new]
         append(self.copy_table, _ints([c.sender - 1 for c in new]), _ints([c.to - 1 for c in new]), _ints(payloads))
         if self.forwards:
-            named = [[*map(self._intern_message, messages_in(copy.control))] for copy in new]
+            named = [[*map(self._intern_message, messages_in(c.control))] for c in new]
             self.max_named = max([self.max_named, *map(len, named)])
             append(self.first_named, self.named.size[0] + np.cumsum([*map(len, named)]))
             append(self.named, _ints([message for messages in named for message in messages]))
@@ -195,150 +231,90 @@ class ResultStore:
         senders, numbers = _ints([m.sender - 1 for m in new_messages]), _ints([m.number for m in new_messages])
         append(self.message_table, senders, numbers, dests, _ints([tag_of(m) for m in new_messages]))
 
-    @property
-    def sizes(self) -> TableSizes:
-        """The current lengths of the tables. Call `flush` first."""
-        stored = (int(table.size[0]) for table in (self.answers, self.copied, self.delivered))
-        return TableSizes(len(self.states), len(self.copies), len(self.messages), *stored)
-
-    def interned_since(self, base: TableSizes) -> InternedValues:
-        """Return the values interned since the snapshot `base`."""
-        return InternedValues(self.states[base.states :], self.copies[base.copies :], self.messages[base.messages :])
-
-    def replace_since(self, base: TableSizes, known: InternedValues) -> None:
-        """Drop the values interned since the snapshot `base`, and intern `known` instead."""
-        _truncate(self.states, self._state_numbers, base.states)
-        _truncate(self.copies, self._copy_numbers, base.copies)
-        _truncate(self.messages, self._message_numbers, base.messages)
-        for state in known.states:
-            self.intern_state(state)
-        for copy in known.copies:
-            self.intern_copy(copy)
-        for message in known.messages:
-            self._intern_message(message)
-
-    def take_block(self, values: list[int]) -> ResultBlock:
-        """Move the results stored since the last block into a new block.
-
-        `values` has the first alternative of each call. Interned values keep their numbers until `replace_since`.
-        """
-        first, copied, delivered = self._flushed
-        answers = np.array(self._new, np.int32).reshape(-1, COLUMNS)
-        answers[:, 3] -= copied
-        answers[:, 5] -= delivered
-        entries = _ints([value - first if value >= 0 else value for value in values])
-        block = ResultBlock(answers, _ints(self._new_copied), _ints(self._new_delivered), entries, self.calls.marks)
-        self._clear_pending()
-        self.calls.forget_marks()
-        return block
-
     def _clear_pending(self) -> None:
-        self._new = array("i")
-        self._new_copied.clear()
-        self._new_delivered.clear()
-
-    def build_reply(self, base: TableSizes, blocks: list[ResultBlock]) -> WorkerReply:
-        """Pack `blocks` together with the values interned since the snapshot `base`."""
-        most = (self.max_alternatives, self.max_delivered, self.max_transmitted)
-        return WorkerReply(self.interned_since(base), most, blocks)
-
-    def merge_reply(self, reply: WorkerReply, base: TableSizes) -> list[int]:
-        """Merge the results that the worker process computed since the snapshot `base`.
-
-        Returns the local index of each call's first alternative. New values are numbered in the order of first use.
-        """
-        self.flush()
-        now = self.sizes
-        answers, copied, delivered, values = _concatenate_blocks(reply.blocks)
-        answers[:, 0] = _renumber(answers[:, 0], base.states, reply.new.states, self.intern_state)
-        answers[:, 3] += now.copied
-        answers[:, 5] += now.delivered
-        append(self.answers, *answers.T)
-        append(self.copied, _renumber(copied, base.copies, reply.new.copies, self.intern_copy))
-        append(self.delivered, _renumber(delivered, base.messages, reply.new.messages, self._intern_message))
-        self.flush()
-        most = (self.max_alternatives, self.max_delivered, self.max_transmitted)
-        self.max_alternatives, self.max_delivered, self.max_transmitted = map(max, most, reply.most)
-        for block in reply.blocks:
-            self.calls.add_marks(block.marks)
-        return [value + now.answers if value >= 0 else value for value in values.tolist()]
-
-    def intern_state(self, state: State) -> int:
-        """Return the number of a model state, adding it if it is new."""
-        number = self._state_numbers.setdefault(freeze(state), len(self.states))
-        if number == len(self.states):
-            self.states.append(state)
-            if self.check_facts:
-                self._store_facts(self.state_facts, self.calls.facts_of_state(state))
-        return number
-
-    def intern_copy(self, packet: Packet | Signal) -> int:
-        """Return the number of a packet or signal, adding it if it is new."""
-        number = self._copy_numbers.setdefault(freeze(packet), len(self.copies))
-        if number == len(self.copies):
-            self.copies.append(packet)
-            if self.check_facts:
-                facts = self.calls.facts_of_packet(packet) if isinstance(packet, Packet) else ()
-                self._store_facts(self.copy_facts, facts)
-        return number
+        self._new, self._new_copied, self._new_delivered = array("i"), array("i"), array("i")
+        self._new_kinds: dict[int, int] = {}
 
     def _intern_message(self, message: Message) -> int:
-        number = self._message_numbers.setdefault(freeze(message), len(self.messages))
-        if number == len(self.messages):
-            self.messages.append(message)
-        return number
+        """Return the number of a message. Most are the very object that an earlier call was given."""
+        if (entry := self._recent_messages.get(id(message))) is None:
+            if len(self._recent_messages) >= MAX_RECENT_MESSAGES:
+                self._recent_messages.clear()
+            entry = self._recent_messages[id(message)] = self.messages.intern(message), message
+        return entry[0]
 
-    def _store_facts(self, facts: FactMasks, asserted: Iterable[Fact] | None) -> None:
-        """Append the asserted facts "this message must still reach this destination" as one bit mask per destination.
+    def for_block(self, states: Sequence[Any], copies: Sequence[Any]) -> ResultStore:
+        """Return an empty store for one block of calls on the values with these keys. Never flush it."""
+        store = shallow_copy(self)
+        store._start_tables(states, copies, keeps_values=False)
+        return store
 
-        `strange` flags an entry with a fact outside the bounds.
+    def export_block(self, values: list[int], states: int, copies: int) -> ResultBlock:
+        """Return the contents of a store that `for_block` made with so many states and copies."""
+        new = self.states.keys[states:], self.copies.keys[copies:], self.messages.keys
+        most = self.max_alternatives, self.max_delivered, self.max_transmitted
+        return ResultBlock(values, self._new, self._new_copied, self._new_delivered, self._new_kinds, *new, most)
+
+    def merge_block(self, block: ResultBlock, states: Array, copies: Array) -> list[int]:
+        """Store the results of a block as if `store` were called for each, and return what it would.
+
+        `states` and `copies` are our numbers for the values with which the block's store began.
         """
-        number = int(facts.size[0])
-        processes, per_process = self.bounds.processes, self.bounds.per_process
-        if number == len(facts.strange):
-            reserve(facts, 1)
-        facts.asserted[number] = 0
-        facts.strange[number] = 0
-        for (sender, count), destination in asserted or ():
-            if 1 <= sender <= processes and 1 <= count <= per_process and 1 <= destination <= processes:
-                slot = (sender - 1) * per_process + count - 1
-                facts.asserted[number, destination - 1, slot >> 6] |= BITS[slot & 63]
+        first = self._flushed[0] + len(self._new) // COLUMNS
+        answers = np.array(block.answers, np.int32).reshape(-1, COLUMNS)
+        answers[:, 0] = np.concatenate([states, self.states.intern_keys(block.states)])[answers[:, 0]]
+        answers[:, 3] += self._flushed[1] + len(self._new_copied)
+        answers[:, 5] += self._flushed[2] + len(self._new_delivered)
+        copied = np.concatenate([copies, self.copies.intern_keys(block.copies)])[np.asarray(block.copied)]
+        self._new.frombytes(answers.tobytes())
+        self._new_copied.frombytes(copied.astype(np.int32).tobytes())
+        self._new_delivered.frombytes(self.messages.intern_keys(block.messages)[np.asarray(block.delivered)].tobytes())
+        self._new_kinds |= {first + answer: kind for answer, kind in block.kinds.items()}
+        most = self.max_alternatives, self.max_delivered, self.max_transmitted
+        self.max_alternatives, self.max_delivered, self.max_transmitted = map(max, most, block.most)
+        values = np.array(block.values, np.int64)
+        return np.where(values >= 0, values + first, values).tolist()  # type: ignore[no-any-return]
+
+    def list_missing_facts(self) -> Array:
+        """Return a request for each value whose facts are not stored: (state, -1), and then (0, copy)."""
+        states = np.arange(self.state_facts.size[0], len(self.states), dtype=np.int32)
+        copies = np.arange(self.copy_facts.size[0], len(self.copies), dtype=np.int32)
+        requests = np.zeros((len(states) + len(copies), 2), np.int32)
+        requests[: len(states), 0], requests[: len(states), 1], requests[len(states) :, 1] = states, -1, copies
+        return requests
+
+    def compute_facts(self, state: int, copy: int) -> int:
+        """Return the facts "this message must still reach this destination" of a state or (`copy` >= 0) a copy.
+
+        The result has one mask of messages for each destination, and then one bit for a fact outside the bounds.
+        """
+        asserted: Iterable[Fact] | None = ()
+        if copy < 0:
+            asserted = self.calls.facts_of_state(self.states[state])
+        elif isinstance(packet := self.copies[copy], Packet):
+            asserted = self.calls.facts_of_packet(packet)
+        processes, per_process, width, bits = self.bounds.processes, self.bounds.per_process, 64 * self._words, 0
+        for (sender, number), destination in asserted or ():
+            if 1 <= sender <= processes and 1 <= number <= per_process and 1 <= destination <= processes:
+                bits |= 1 << int((destination - 1) * width + (sender - 1) * per_process + number - 1)
             else:
-                facts.strange[number] = 1
-        facts.size[0] += 1
+                bits |= 1 << processes * width
+        return bits
+
+    def store_facts(self, results: Sequence[int], states: int) -> None:
+        """Append results of `compute_facts`; the first `states` belong to states, and the others to copies."""
+        processes = self.bounds.processes
+        length = processes * self._words + 1
+        words = np.frombuffer(b"".join([bits.to_bytes(8 * length, "little") for bits in results]), "<u8")
+        for facts, own in zip(
+            (self.state_facts, self.copy_facts), np.split(words.reshape(-1, length), [states]), strict=True
+        ):
+            append(facts, own[:, :-1].reshape(-1, processes, self._words), own[:, -1])
 
 
-def _truncate(values: list[Value], numbers: dict[Hashable, int], begin: int) -> None:
-    """Drop the interned values with numbers from `begin` on."""
-    for value in values[begin:]:
-        del numbers[freeze(value)]
-    del values[begin:]
-
-
-def _concatenate_blocks(blocks: list[ResultBlock]) -> tuple[Array, Array, Array, Array]:
-    """Concatenate the alternatives, copies, messages and first indices of all blocks."""
-    none = ResultBlock(np.zeros((0, COLUMNS), np.int32), _empty(), _empty(), _empty(), {})
-    answers, copied, delivered, values = [none.answers], [none.copied], [none.delivered], [none.values]
-    entries = first_copied = first_delivered = 0
-    for block in blocks:
-        answers.append(block.answers + _ints([0, 0, 0, first_copied, 0, first_delivered, 0]))
-        copied.append(block.copied)
-        delivered.append(block.delivered)
-        values.append(np.where(block.values >= 0, block.values + entries, block.values))
-        entries += len(block.answers)
-        first_copied += len(block.copied)
-        first_delivered += len(block.delivered)
-    return np.concatenate(answers), np.concatenate(copied), np.concatenate(delivered), np.concatenate(values)
-
-
-def _renumber(numbers: Array, known: int, new: Sequence[Value], number_of: Callable[[Value], int]) -> Array:
-    """Translate the worker process's numbers into ours. Its number `known + i` means `new[i]`."""
-    distinct, places = np.unique(numbers, return_index=True)
-    by_first_use = distinct[np.argsort(places)]
-    mapping = np.arange(known + len(new), dtype=np.int32)
-    for number in by_first_use[by_first_use >= known].tolist():
-        mapping[number] = number_of(new[number - known])
-    return mapping[numbers]
+def _key_in_this_process(value: Any) -> Hashable:
+    """Return a key that cannot be decoded, for the values of a program. It differs from that of CRASHED."""
+    return (freeze(value),)
 
 
 def _empty() -> Array:

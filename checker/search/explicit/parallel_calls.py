@@ -1,265 +1,365 @@
-"""Shares large batches of model calls with a forked worker process.
+"""Shares batches of model calls among worker processes, with the same outcome as making them here, in order.
 
-The worker is forked for the first large batch. Before each batch it receives the model states and packets that are new
-to it. The main process then takes blocks of calls from the front, and the worker from the back, until they meet. The
-results are merged so that every value gets the same number as it would in a single process.
+A *request* is the arguments of one call, as a row of integers. A batch is cut into *blocks* of requests. A worker
+stores the results of a block in tables of its own, with values as keys (`value_keys`). This process merges the blocks
+in their order, so every value gets the number that it would get without workers.
 
-A *request* is the arguments of one call, as a row of integers.
+A worker only ever contributes plain results. If a call there raises, prints, crashes or changes a variable of the
+model, the workers are stopped and this process repeats the block, with whatever consequences that has.
 """
 
 from __future__ import annotations
 
-import gc
-import mmap
-import os
 import pickle
-import signal
-import weakref
-from collections.abc import Callable, Sequence
-from contextlib import suppress
-from typing import Any, BinaryIO, NamedTuple
+import time
+from collections import Counter, deque
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from precede.checker.support.portable import can_fork, worker_count
-from precede.models import Step
-from .call_results import InternedValues, ResultBlock, ResultStore, WorkerReply
+import numpy as np
+
+from precede.checker.core.limits import GRACE_SECONDS, Aborted, active_monitor
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls.hidden_state import Snapshot, find_variables
+from precede.checker.core.value_keys import UnknownTag
+from precede.checker.support.errors import ImpureModel
+from precede.checker.support.portable import can_fork, current_memory
+from .call_results import ResultBlock
 from .tables import Array
 
+if TYPE_CHECKING:
+    from precede.checker.support.process_pool import Handler, ProcessPool, Task
+    from .state_space import StateSpace
 
-class BlockQueue:
-    """A lock-free queue in shared memory: one process takes blocks from the front, the other from the back.
+RECEIVE, SEND, INTERNAL_CALL, FACTS = range(4)
+"""The kinds of call. A request begins with a model state; for RECEIVE and FACTS a copy follows (-1: none)."""
 
-    Create it before the fork. When both processes reach a block at the same moment, both or neither may take it; the
-    caller must check that afterwards.
-    """
+FORK_SECONDS, SPAWN_SECONDS = 0.02, 1.0
+"""Workers start when the calls so far have taken this long: for each forked worker, or for all spawned ones."""
+MIN_SHARED_SECONDS = 0.001
+"""A batch that takes less time is not shared."""
+BLOCK_SECONDS = 0.02
+MAX_BLOCK_SIZE = 2048
+FIRST_BLOCK_SIZE = 64
+MAX_FORK_BYTES = 500 << 20
+"""A larger process spawns its workers if it can: forked ones would keep a copy of every page that it changes."""
+MAX_FORKS, MAX_SPAWNS = 32, 4
+"""How often the workers may start. They start again when a state has a new class or constant."""
+COMPARED_BLOCKS = 64
+"""Of the blocks of spawned workers, this process repeats the first few and then one in this many."""
+MAX_WORKER_CACHE = 1 << 13
+"""The number of decoded values that a worker keeps."""
 
-    def __init__(self) -> None:
-        self._limits = memoryview(mmap.mmap(-1, mmap.PAGESIZE)).cast("q")
-
-    def begin(self, blocks: int) -> None:
-        """Start a batch of `blocks` blocks, all free."""
-        self._limits[0] = 0
-        self._limits[1] = blocks
-
-    @property
-    def has_free_blocks(self) -> bool:
-        """Whether some block is not taken yet."""
-        return self._limits[0] < self._limits[1]
-
-    def take_first(self, block: int) -> bool:
-        """Take the next block from the front; False if the other process has reached it."""
-        self._limits[0] = block + 1
-        return block < self._limits[1]
-
-    def take_last(self, block: int) -> bool:
-        """Take the next block from the back; False if the other process has reached it."""
-        self._limits[1] = block
-        return block >= self._limits[0]
-
-
-MIN_FORK_BATCH = 700
-"""The smallest batch of calls for which forking pays off."""
-BLOCK_SIZE = 64
-"""The number of calls in a block."""
-
-forking_disabled = False
-"""Set this to prevent forking when other workers already use all processors."""
-
-ModelCall = Callable[..., Sequence[Step]]
 Interrupted = Callable[[], bool]
 Meanwhile = Callable[[], None]
-
-
-class CallBatch(NamedTuple):
-    """One batch for the worker: the kind of call, the arguments, and the interned values that are new to it."""
-
-    kind: int
-    requests: Array
-    new: InternedValues
 
 
 def do_nothing() -> None:
     """Do nothing: the default for `meanwhile`."""
 
 
+class BlockRequest(NamedTuple):
+    """A block for a worker. Its requests refer to model states and copies by their indices in these lists of keys."""
+
+    kind: int
+    requests: Array
+    states: list[Any]
+    copies: list[Any]
+
+
+class Refusal(NamedTuple):
+    """A worker's reply if it leaves a block to the main process. `is_final`: new workers would do no better."""
+
+    is_final: bool
+    impurity: str | None = None
+
+
+class SharedBlock(NamedTuple):
+    """A block in the pool, with our numbers for the states and copies that its request lists."""
+
+    task: Task
+    size: int
+    states: Array
+    copies: Array
+
+
+@dataclass
+class CallBatch:
+    """Calls of one kind. `blocks` are those that `pool` is working on."""
+
+    kind: int
+    requests: Array
+    pool: ProcessPool | None = None
+    blocks: deque[SharedBlock] = field(default_factory=deque)
+
+
 class ParallelCaller:
-    """Calls the model, sharing large batches with a worker process."""
+    """Makes the model calls of a state space, and starts workers when they pay off.
 
-    def __init__(self, model: ResultStore, functions: Sequence[ModelCall]) -> None:
-        """`functions` has one function for each kind of call; each takes the integers of one request."""
-        self._model = model
-        self._functions = functions
-        self._worker: WorkerProcess | None = None
-        self._in_batch = False
+    They end with the search's `LimitMonitor`. A search that runs threads sets `before_fork` to end them.
+    """
 
-    def is_busy(self) -> bool:
-        """Return whether the worker process is making calls now."""
-        return self._in_batch and self._worker is not None and self._worker.block_queue.has_free_blocks
+    def __init__(self, space: StateSpace) -> None:
+        self._space = space
+        self.before_fork: Callable[[], None] = do_nothing
+        self.is_alone = space.calls.program is not None
+        """Whether all further calls are made in this process. A program has processes of its own."""
+        self.shared_calls = 0
+        self._pool: ProcessPool | None = None
+        self._count = 1
+        self._is_spawned = False
+        self._may_spawn = True
+        self._starts: Counter[bool] = Counter()
+        self._seconds_here = 0.0
+        self._seconds_per_call: dict[int, float] = {}
+        self._merged: Counter[bool] = Counter()
+        self._setting: tuple[Any, ...] = ()
+        self._variables: Snapshot | None = None
 
-    def call_all(
-        self, kind: int, requests: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing
-    ) -> list[int] | None:
-        """Call the model for each request; return the index of each result, or None if interrupted.
+    def busy_workers(self) -> int:
+        """Return the number of workers that are making calls now. Each takes a processor from the search's threads."""
+        return self._pool.busy_workers if self._pool else 0
 
-        This process runs `meanwhile` before it takes its share. Model calls within `meanwhile` are not shared.
-        """
-        model, call = self._model, self._functions[kind]
-        worker = self._get_worker(len(requests), interrupted)
-        if worker is None:
-            meanwhile()
-            return call_sequentially(model, call, requests, interrupted)
-        model.flush()
-        base = model.sizes
-        own_results: list[int] | None = None
-        reply: WorkerReply | None = None
-        self._in_batch = True
-        try:
-            worker.begin(CallBatch(kind, requests, model.interned_since(worker.synced)))
-            worker.synced = base
-            meanwhile()
-            own_results = self._call_own_share(worker.block_queue, call, requests, interrupted)
-            if own_results is not None:
-                reply = worker.end()
-        finally:
-            self._in_batch = False
-            if reply is None:
-                self._stop_worker()
-        if own_results is None:
-            return None
-        worker_blocks = reply.blocks if reply else []
-        first = count_blocks(requests) - len(worker_blocks)
-        unclaimed = call_sequentially(model, call, requests[len(own_results) : first * BLOCK_SIZE], interrupted)
-        if unclaimed is None or reply is None:
-            return None if unclaimed is None else own_results + unclaimed
-        overlap = max(0, count_blocks(own_results) - first)  # blocks that both have taken
-        return own_results + unclaimed + model.merge_reply(reply._replace(blocks=worker_blocks[overlap:]), base)
+    def begin(self, kind: int, requests: Array) -> CallBatch:
+        """Return a batch for `finish`. Workers, if there are any, begin its calls; they have no effect until then."""
+        batch = CallBatch(kind, requests)
+        self._share(batch, 0, is_urgent=False)
+        return batch
 
-    def _call_own_share(
-        self, queue: BlockQueue, call: ModelCall, requests: Array, interrupted: Interrupted
-    ) -> list[int] | None:
-        """Make the calls of the blocks that this process takes; return their result indices, or None."""
+    def call_all(self, kind: int, requests: Array, interrupted: Interrupted) -> list[int] | None:
+        """Make the calls now, before those of other batches; see `finish`."""
+        return self.finish(CallBatch(kind, requests), interrupted)
+
+    def finish(self, batch: CallBatch, interrupted: Interrupted) -> list[int] | None:
+        """Store the results of a batch, and return what `StateSpace.make_calls` does; None if interrupted."""
         values: list[int] = []
-        for block in range(count_blocks(requests)):
-            if not queue.take_first(block):
-                break
-            answers = call_sequentially(self._model, call, slice_block(block, requests), interrupted)
-            if answers is None:
+        done = 0
+        while done < len(batch.requests):
+            if batch.pool and batch.pool.is_stopped:
+                batch.blocks.clear()
+            if batch.blocks or self._share(batch, done, is_urgent=True):
+                block = batch.blocks.popleft()
+                size = block.size
+                part = self._take_block(batch, block, batch.requests[done : done + size], interrupted)
+            else:
+                size = self._block_size(batch.kind)
+                part = self._call_here(batch.kind, batch.requests[done : done + size], interrupted)
+            if part is None:
                 return None
-            values += answers
+            values += part
+            done += size
         return values
 
-    def _get_worker(self, count: int, interrupted: Interrupted) -> WorkerProcess | None:
-        """Return the worker process, forking it if a batch of `count` calls is worth it; else None.
+    def _block_size(self, kind: int) -> int:
+        seconds = self._seconds_per_call.get(kind)
+        return max(1, min(int(BLOCK_SECONDS / seconds), MAX_BLOCK_SIZE)) if seconds else FIRST_BLOCK_SIZE
 
-        Forking needs a second processor, a built-in model (a user's model may have side effects) and a single thread (a
-        fork does not copy threads).
+    def _record_time(self, kind: int, seconds: float, calls: int) -> None:
+        mean = max(seconds / calls, 1e-7)
+        weight = min(0.5, calls / FIRST_BLOCK_SIZE / 4)
+        self._seconds_per_call[kind] = weight * mean + (1 - weight) * self._seconds_per_call.get(kind, mean)
+
+    def _call_here(self, kind: int, requests: Array, interrupted: Interrupted) -> list[int] | None:
+        started = time.perf_counter()
+        values = self._space.make_calls(kind, requests, interrupted)
+        seconds = time.perf_counter() - started
+        self._seconds_here += seconds
+        self._record_time(kind, seconds, len(requests))
+        return values
+
+    def _share(self, batch: CallBatch, begin: int, is_urgent: bool) -> bool:
+        """Give the requests from `begin` on to the workers if that pays off; return whether it does."""
+        kind, requests = batch.kind, batch.requests[begin:]
+        seconds = len(requests) * self._seconds_per_call.get(kind, 0.0)
+        if self.is_alone or seconds <= MIN_SHARED_SECONDS or not (pool := self._get_pool(seconds)):
+            return False
+        from precede.checker.support.process_pool import Task
+
+        parts = min(2 * self._count, 1 + int(seconds / 2 / max(MIN_SHARED_SECONDS, 1e-9))) if is_urgent else 1
+        size, store = min(self._block_size(kind), -(-len(requests) // parts)), self._space.model
+        for first in range(0, len(requests), size):
+            own = requests[first : first + size].copy()
+            states, own[:, 0] = _renumber(own[:, 0], 0)
+            copies = np.zeros(0, np.int32)
+            if kind in (RECEIVE, FACTS):
+                copies, own[:, 1] = _renumber(own[:, 1], -1)
+                copies, own[:, 1] = copies[1:], own[:, 1] - 1
+            request = BlockRequest(kind, own, store.states.keys_of(states), store.copies.keys_of(copies))
+            batch.blocks.append(SharedBlock(Task(pickle.dumps(request)), len(own), states, copies))
+        batch.pool = pool
+        pool.submit([block.task for block in batch.blocks], is_urgent)
+        return True
+
+    def _take_block(
+        self, batch: CallBatch, block: SharedBlock, requests: Array, interrupted: Interrupted
+    ) -> list[int] | None:
+        """Wait for a block and merge it. If its worker has not made the calls, make them here."""
+        from precede.checker.support.process_pool import PRINTED
+
+        assert batch.pool is not None
+        if not _wait_for(batch.pool, block.task, interrupted):
+            return None
+        data = block.task.reply
+        reply = Refusal(bool(data)) if data in (b"", PRINTED) else pickle.loads(data)
+        if not isinstance(reply, Refusal) and self._is_spawned and not self._agrees_with(reply[0], block.task):
+            reply = Refusal(is_final=True)
+        if isinstance(reply, Refusal):
+            self._stop_workers(reply.is_final)
+            values = self._call_here(batch.kind, requests, interrupted)
+            if reply.impurity and values is not None:  # it may depend on the calls that this worker made before
+                raise ImpureModel(reply.impurity)
+            return values
+        results, marks, seconds = reply
+        self._record_time(batch.kind, seconds, block.size)
+        self.shared_calls += block.size
+        self._space.calls.add_marks(marks)
+        if batch.kind == FACTS:
+            return list(results.values)
+        return self._space.model.merge_block(results, block.states, block.copies)
+
+    def _agrees_with(self, results: ResultBlock, task: Task) -> bool:
+        """Repeat a sample of the blocks of spawned workers, and return whether the results are the same.
+
+        Those workers have a copy of the model, and hash strings differently. That may change the order of alternatives,
+        by which a counterexample names them, so blocks with alternatives have a sample of their own.
         """
-        if self._worker is not None:
-            return self._worker if count > BLOCK_SIZE and not self._in_batch else None
-        is_allowed = self._model.calls.loaded.built_in and not forking_disabled
-        if count >= MIN_FORK_BATCH and is_allowed and can_fork() and worker_count() > 1:
-            self._worker = WorkerProcess(self._model, self._functions, interrupted)
-        return self._worker
+        has_choice = results.most[0] > 1
+        self._merged[has_choice] += 1
+        if self._merged[has_choice] > 3 and self._merged[has_choice] % COMPARED_BLOCKS:
+            return True
+        return _compute_block(self._space, pickle.loads(task.request))[0] == results
 
-    def _stop_worker(self) -> None:
-        if self._worker is not None:
-            self._worker.stop()
-            self._worker = None
+    def _get_pool(self, seconds: float) -> ProcessPool | None:
+        """Return workers that are ready for a batch of `seconds`; start them if the calls so far justify it."""
+        pool = self._pool
+        if pool and not pool.is_stopped:
+            assert self._variables is not None
+            if not self._variables.is_current():
+                self._stop_workers(is_final=True)
+            elif pool.has_failed:
+                self._stop_workers(is_final=not self._is_spawned)
+                self._may_spawn = False
+            elif self._setting != _describe_setting(self._space):
+                self._stop_workers(is_final=False)
+            else:
+                return pool if pool.is_ready else None
+        self._start_workers(self._seconds_here + seconds)
+        return self._pool if self._pool and self._pool.is_ready and not self._pool.has_failed else None
 
+    def _start_workers(self, seconds: float) -> None:
+        self._pool, watch, space = None, active_monitor(), self._space
+        if self.is_alone or watch is None or (count := watch.limits.worker_count) < 2 or seconds < count * FORK_SECONDS:
+            return
+        from precede.checker.support.process_pool import ProcessPool
 
-class WorkerProcess:
-    """A handle on the worker process, which is killed when the handle is released."""
+        watch.replace_pool(None)
+        self.before_fork()
+        may_fork = can_fork() and self._starts[False] < MAX_FORKS
+        # A dict that is filled from a set has another order where strings hash differently.
+        may_spawn = self._may_spawn and self._starts[True] < MAX_SPAWNS and not space.calls.findings
+        spawns = may_spawn and (not may_fork or current_memory() > MAX_FORK_BYTES)
+        if seconds < SPAWN_SECONDS if spawns else not may_fork:
+            return
+        self._variables, self._setting = Snapshot(space.calls.model), _describe_setting(space)
+        setup = self._pickle_space() if spawns else b""
+        if setup is None:
+            return
+        self._pool, self._is_spawned, self._count = ProcessPool(), spawns, count
+        self._starts[spawns] += 1
+        watch.replace_pool(self._pool)
+        if spawns:
+            self._pool.spawn(count, _prepare_spawned, setup)
+        else:
+            self._pool.fork(count, partial(_prepare_worker, space))
 
-    def __init__(self, model: ResultStore, functions: Sequence[ModelCall], interrupted: Interrupted) -> None:
-        model.flush()
-        self.synced = model.sizes
-        """The snapshot up to which the worker knows our interned values."""
-        self.block_queue = BlockQueue()
-        batch_pipe, writer = os.pipe()
-        reader, reply_pipe = os.pipe()
-        process = os.fork()
-        if not process:
-            os.close(writer)
-            os.close(reader)
-            _serve(model, functions, interrupted, [batch_pipe, reply_pipe], self.block_queue)
-        os.close(batch_pipe)
-        os.close(reply_pipe)
-        self._to_worker = os.fdopen(writer, "wb")
-        self._from_worker = os.fdopen(reader, "rb")
-        self.stop = weakref.finalize(self, _kill_worker, os.getpid(), process, self._to_worker, self._from_worker)
+    def _pickle_space(self) -> bytes | None:
+        """Return what a spawned worker needs to build the state space; None if the model cannot be copied."""
+        from precede.checker.core.loading.transfer import dump_with_code
 
-    def begin(self, batch: CallBatch) -> None:
-        """Send a batch to the worker. If the worker has died, `end` notices."""
-        self.block_queue.begin(count_blocks(batch.requests))
-        with suppress(BrokenPipeError):
-            pickle.dump(batch, self._to_worker)
-            self._to_worker.flush()
-
-    def end(self) -> WorkerReply | None:
-        """Wait for the results. None means that a call failed; the caller repeats it to get the full error."""
+        space, calls = self._space, self._space.calls
+        arguments = space.bounds, space.scenario, space.model.check_facts
+        setup = calls.loaded, calls.bounds, calls.is_mutable, type(space), arguments, space.tracks_delivery_order
         try:
-            reply: WorkerReply | None = pickle.load(self._from_worker)  # a fork of this process wrote it
-        except EOFError:
+            reachable = [value for _, value in find_variables(calls.model).values()]
+            return dump_with_code((setup, space.model.codec.export_table()), calls.model, reachable)
+        except Exception:
+            self._may_spawn = False
             return None
-        return reply
+
+    def _stop_workers(self, is_final: bool) -> None:
+        self.is_alone |= is_final
+        if self._pool:
+            self._pool.stop()
 
 
-def _kill_worker(owner: int, process: int, *pipes: BinaryIO) -> None:
-    if os.getpid() != owner:  # a later fork of the owner inherits this object
-        return
-    os.kill(process, signal.SIGKILL)
-    os.waitpid(process, 0)
-    for pipe in pipes:
-        with suppress(BrokenPipeError):  # closing flushes unsent data
-            pipe.close()
+def _renumber(numbers: Array, first: int) -> tuple[Array, Array]:
+    """Return the distinct `numbers` in ascending order, beginning with `first`, and the index of each number there."""
+    distinct, places = np.unique(np.append(numbers, first), return_inverse=True)
+    return distinct, places[:-1]
 
 
-def _serve(
-    model: ResultStore, functions: Sequence[ModelCall], interrupted: Interrupted, pipes: list[int], queue: BlockQueue
-) -> None:
-    """Read batches from the first pipe and reply on the second, until it closes or a call fails. Never returns."""
+def _wait_for(pool: ProcessPool, task: Task, interrupted: Interrupted) -> bool:
+    """Wait for a task; return False if interrupted. Raises Aborted if the task then does not end, as a call would."""
+    while not interrupted():
+        if pool.wait(task, 0.05):
+            return not interrupted()
     try:
-        gc.disable()  # a collection would copy all memory
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the main process stops the worker
-        model.check_facts = False
-        known = model.sizes
-        with os.fdopen(pipes[0], "rb") as reader, os.fdopen(pipes[1], "wb") as writer:
-            while True:
-                batch: CallBatch = pickle.load(reader)
-                model.replace_since(known, batch.new)
-                known = model.sizes
-                model.calls.forget_marks()
-                blocks: list[ResultBlock] = []
-                for block in reversed(range(count_blocks(batch.requests))):
-                    if not queue.take_last(block):
-                        break
-                    requests = slice_block(block, batch.requests)
-                    values = call_sequentially(model, functions[batch.kind], requests, interrupted)
-                    if values is None:
-                        return
-                    blocks.append(model.take_block(values))
-                pickle.dump(model.build_reply(known, blocks[::-1]), writer)
-                writer.flush()
-    except BaseException:  # the main process sees the closed pipe and repeats the call itself
-        pass
+        if not pool.wait(task, GRACE_SECONDS):
+            raise Aborted
     finally:
-        os._exit(0)
+        pool.stop()
+    return False
 
 
-def count_blocks(requests: Sequence[Any] | Array) -> int:
-    """Return the number of blocks needed for these requests or results."""
-    return -(-len(requests) // BLOCK_SIZE)
+def _describe_setting(space: StateSpace) -> tuple[Any, ...]:
+    """Return what all processes must agree on, and only the main process may change."""
+    return len(space.model.codec.table), space.calls.is_mutable, space.calls.findings
 
 
-def slice_block(block: int, requests: Array) -> Array:
-    """Return the requests of one block."""
-    return requests[block * BLOCK_SIZE : (block + 1) * BLOCK_SIZE]
+def _compute_block(space: StateSpace, request: BlockRequest) -> tuple[ResultBlock, dict[bytes, int]]:
+    """Make the calls of a block, and return their results and label counts. Nothing is stored in `space`."""
+    store = space.model
+    space.model = scratch = store.for_block(request.states, request.copies)
+    try:
+        with space.calls.marks_apart():
+            values = space.make_calls(request.kind, request.requests, bool)
+            assert values is not None
+            return scratch.export_block(values, len(request.states), len(request.copies)), space.calls.marks
+    finally:
+        space.model = store
 
 
-def call_sequentially(model: ResultStore, call: ModelCall, requests: Array, stop: Interrupted) -> list[int] | None:
-    """Make the calls in this process; return the index of each result, or None if interrupted."""
-    values = []
-    for request in requests.tolist():
-        if stop():
-            return None
-        values.append(model.store(call(*request)))
-    return values
+def _prepare_worker(space: StateSpace) -> Handler:
+    """Return the function with which a worker answers a pickled `BlockRequest`."""
+    space.model.codec.close(MAX_WORKER_CACHE)
+    variables, setting = Snapshot(space.calls.model), _describe_setting(space)
+
+    def answer(data: bytes) -> bytes:
+        started = time.process_time()
+        try:
+            results, marks = _compute_block(space, pickle.loads(data))
+        except UnknownTag:
+            return pickle.dumps(Refusal(is_final=False))
+        except BaseException as error:
+            return pickle.dumps(Refusal(True, str(error) if isinstance(error, ImpureModel) else None))
+        if (has_changed := not variables.is_current()) or setting != _describe_setting(space):
+            return pickle.dumps(Refusal(has_changed))
+        return pickle.dumps((results, marks, time.process_time() - started))
+
+    return answer
+
+
+def _prepare_spawned(data: bytes) -> Handler:
+    """Build the state space that `ParallelCaller._pickle_space` describes, and return the worker's function."""
+    from precede.checker.core.loading.transfer import load_with_code
+
+    (loaded, bounds, is_mutable, space_class, arguments, tracks_order), table = load_with_code(data)
+    calls = ModelCalls(loaded, bounds)
+    calls.is_mutable = is_mutable
+    space = space_class(calls, *arguments)
+    if tracks_order:
+        space.track_delivery_order()
+    space.model.codec.import_table(table)
+    return _prepare_worker(space)

@@ -27,7 +27,17 @@ from .call_results import ResultStore
 from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED, MissingSteps, ScenarioMasks, SystemConfig
 from .interning import intern_joint
 from .local_steps import INTERNAL, NONE, StepBatch, StepRules, build_fault_steps, build_steps, intern_start
-from .parallel_calls import Interrupted, Meanwhile, ParallelCaller, do_nothing
+from .parallel_calls import (
+    FACTS,
+    INTERNAL_CALL,
+    RECEIVE,
+    SEND,
+    CallBatch,
+    Interrupted,
+    Meanwhile,
+    ParallelCaller,
+    do_nothing,
+)
 from .protocol_tables import ProtocolTables
 from .tables import CRASHED_ID, Array, Storage, append, reserve, reserve_hashed, reserve_map
 
@@ -35,8 +45,6 @@ Parameters = ParamSpec("Parameters")
 Found = TypeVar("Found")
 
 CHANNEL_RULES = {"unordered": UNORDERED, "fifo": FIFO, "fifo-delivery": FIFO_DELIVERY, "rendezvous": RENDEZVOUS}
-COPY, MESSAGE = 0, 1
-"""The kinds of call for `ParallelCaller.call_all`: receive a copy, send a message."""
 
 CHUNK_SIZE = 100_000
 """The number of local steps for which capacity is reserved at a time."""
@@ -76,7 +84,7 @@ class StateSpace(Storage):
         self.max_packets = bounds.sends * max(len(dests) for dests in self.sets) + bounds.duplicates
         if bounds.restarts and self.per_process * INCARNATION_FACTOR * self.choices.size >= 2**31:
             raise UsageError("--restart: too many sends and destination sets; lower --sends-per-process")
-        self._orders_by_events = False
+        self._orders_by_events = self.tracks_delivery_order = False
         faulty = any(bounds.faults)
         model_class = type(calls.model)
         self.system = SystemConfig(
@@ -97,7 +105,7 @@ class StateSpace(Storage):
             partial_sends=bounds.cuts_sends,
         )
         self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)
-        self.caller = ParallelCaller(self.model, (self.run_model_receive, self.run_model_send))
+        self.caller = ParallelCaller(self)
         self.rules = StepRules(
             dest_bits=np.array([sum(1 << (d - 1) for d in dests) for dests in self.sets], np.uint64),
             per_process=self.per_process,
@@ -129,6 +137,7 @@ class StateSpace(Storage):
 
     def track_delivery_order(self) -> None:
         """Make the order of each process's deliveries part of its state. Semantic models have it there already."""
+        self.tracks_delivery_order = True
         if not self.calls.model.semantic:
             self.model.no_dependency = local_steps.IN_ORDER
         elif not self.calls.model.direct:
@@ -141,14 +150,15 @@ class StateSpace(Storage):
         row = np.zeros(self.system.head + self.max_packets, np.int32)
         starts, facts = [], self.model.state_facts
         for process in range(self.processes):
-            starts.append(self.model.intern_state(self.calls.start(process + 1)))
+            starts.append(self.model.states.intern(self.calls.start(process + 1)))
+            self._flush()
             self.pasts, self.locals = reserve_hashed(self.pasts, 2), reserve_hashed(self.locals, 2)
             row[process] = intern_start(starts[-1], process, self.pasts, self.sends, self.locals, self.rules, facts)
         if self.bounds.crashes:
             self.starts = np.array(starts, np.int32)
         if self.calls.detects_crashes:
             everyone = range(1, self.processes + 1)
-            notices = [[self.model.intern_copy(Signal(p, to, Crashed(p))) for to in everyone] for p in everyone]
+            notices = [[self.model.copies.intern(Signal(p, to, Crashed(p))) for to in everyone] for p in everyone]
             self.protocol = self.protocol._replace(notices=np.array(notices, np.int32))
         return row
 
@@ -183,40 +193,88 @@ class StateSpace(Storage):
         self._compute_joint_steps(missing.joints[: missing.joint_count[0]])
         return True
 
-    def call_receives(self, pairs: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing) -> bool:
-        """Call the model for distinct (local state, packet) pairs; return False if interrupted.
+    def call_receives(self, pairs: Array, interrupted: Interrupted) -> bool:
+        """Call the model for distinct (local state, packet) pairs; return False if interrupted."""
+        return self.finish_receives(CallBatch(RECEIVE, self._list_new_receives(pairs)), interrupted)
+
+    def begin_receives(self, pairs: Array) -> CallBatch:
+        """Let the workers begin `call_receives`. Pass the batches to `finish_receives` in the same order."""
+        return self.caller.begin(RECEIVE, self._list_new_receives(pairs))
+
+    def _list_new_receives(self, pairs: Array) -> Array:
+        wanted = np.zeros((len(pairs), 2), np.int32)
+        self.receive_cache = reserve_map(self.receive_cache, len(pairs))
+        return wanted[: list_new_receives(pairs, len(pairs), self.locals, self.packets, self.receive_cache, wanted)]
+
+    def call_receives_by_copy(self, wanted: Array, interrupted: Interrupted, meanwhile: Meanwhile) -> bool:
+        """Like `call_receives`, for (model state, copy) pairs that are marked as requested in the cache.
 
         `meanwhile` runs concurrently with the calls, or before them.
         """
-        wanted = np.zeros((len(pairs), 2), np.int32)
-        self.receive_cache = reserve_map(self.receive_cache, len(pairs))
-        found = list_new_receives(pairs, len(pairs), self.locals, self.packets, self.receive_cache, wanted)
-        return self.call_receives_by_copy(wanted[:found], interrupted, meanwhile)
+        batch = self.caller.begin(RECEIVE, wanted)
+        meanwhile()
+        return self.finish_receives(batch, interrupted)
 
-    def call_receives_by_copy(self, wanted: Array, interrupted: Interrupted, meanwhile: Meanwhile) -> bool:
-        """Like `call_receives`, for (model state, copy) pairs that are marked as requested in the cache."""
-        states, copies = self.model.states, self.model.copies
+    def finish_receives(self, batch: CallBatch, interrupted: Interrupted) -> bool:
+        """Cache the results of a batch of receipts; return False if interrupted."""
+        states, copies, wanted = self.model.states, self.model.copies, batch.requests
         self._prefetch(lambda: [(states[s], copies[c]) for s, c in wanted.tolist()], interrupted)
-        values = self.caller.call_all(COPY, wanted, interrupted, meanwhile)
-        if values is None:
+        values = self.caller.finish(batch, interrupted)
+        if values is None or not self._flush(interrupted):
             return False
-        self.model.flush()
         call_batches.cache_receive_results(self.receive_cache, wanted, np.array(values, np.int32))
         return True
 
     def call_sends(self, senders: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing) -> bool:
-        """Like `call_receives`, for the sends of distinct local states."""
+        """Like `call_receives_by_copy`, for the sends of distinct local states."""
         wanted = np.zeros((len(senders) * self.choices.shape[1], 4), np.int32)
         self.send_cache = reserve_map(self.send_cache, len(wanted))
         found = list_new_sends(senders, len(senders), self.locals, self.pasts, self.choices, self.send_cache, wanted)
         states, wanted = self.model.states, wanted[:found]
         self._prefetch(lambda: [(states[s], self._build_message(*m)) for s, *m in wanted.tolist()], interrupted)
-        values = self.caller.call_all(MESSAGE, wanted, interrupted, meanwhile)
-        if values is None:
+        batch = self.caller.begin(SEND, wanted)
+        meanwhile()
+        values = self.caller.finish(batch, interrupted)
+        if values is None or not self._flush(interrupted):
             return False
-        self.model.flush()
         call_batches.cache_send_results(self.send_cache, wanted, np.array(values, np.int32), self.choices)
         return True
+
+    def _flush(self, interrupted: Interrupted = bool) -> bool:
+        """Bring the tables of results up to date, with the facts of new values; return False if interrupted."""
+        model = self.model
+        model.flush()
+        if not model.check_facts or not len(requests := model.list_missing_facts()):
+            return True
+        results = self.caller.call_all(FACTS, requests, interrupted)
+        if results is not None:
+            model.store_facts(results, len(model.states) - int(model.state_facts.size[0]))
+        return results is not None
+
+    def make_calls(self, kind: int, requests: Array, interrupted: Interrupted) -> list[int] | None:
+        """Make calls in this process and store their steps. Return the index of each result; None if interrupted.
+
+        An internal call has two results, as in `call_internals`. For FACTS the result is that of `compute_facts`.
+        """
+        store, values = self.model.store, []
+        run: Callable[..., Any] = self.run_model_receive if kind == RECEIVE else self.run_model_send
+        for request in requests.tolist():
+            if interrupted():
+                return None
+            if kind == FACTS:
+                values.append(self.model.compute_facts(*request))
+            elif kind == INTERNAL_CALL:
+                values += self._store_internal_steps(*request)
+            else:
+                values.append(store(steps) if (steps := run(*request)) else -1)
+        return values
+
+    def _store_internal_steps(self, model: int, owner: int) -> tuple[int, int]:
+        steps = self.calls.internal(owner + 1, self.model.states[model]) if model else ()
+        every = self.model.store(steps)
+        if "optional" not in self.calls.hooks:
+            return every, every
+        return every, self.model.store([step for step in steps if type(step) is not OptionalStep])
 
     def _raise_model_error(self) -> None:
         """Raise ModelError if a kernel found an error in the result of a model call."""
@@ -279,16 +337,13 @@ class StateSpace(Storage):
         self._prefetch(lambda: [(states[s], None) for s in models.tolist() if s], interrupted)
         keys = models.astype(np.int64) * self.processes + self.pasts.owner[self.locals.past[locals_]]
         distinct, first, places = np.unique(keys, return_index=True, return_inverse=True)
+        order = np.argsort(first)  # new states get their numbers in the order of the local states
+        requests = np.column_stack(np.divmod(distinct[order], self.processes)).astype(np.int32)
+        results = self.caller.call_all(INTERNAL_CALL, requests, interrupted)
+        if results is None or not self._flush(interrupted):
+            return None
         values = np.zeros((2, len(distinct)), np.int32)
-        for place in np.argsort(first).tolist():  # new states get their numbers in the order of the local states
-            if interrupted():
-                return None
-            model, owner = divmod(int(distinct[place]), self.processes)
-            steps = self.calls.internal(owner + 1, states[model]) if model else ()
-            values[:, place] = self.model.store(steps)
-            if has_optional:
-                values[1, place] = self.model.store([step for step in steps if type(step) is not OptionalStep])
-        self.model.flush()
+        values[:, order] = np.array(results, np.int32).reshape(-1, 2).T
         return values.take(places, axis=1)
 
     def build_receipts(self, pairs: Array) -> Array:
@@ -330,7 +385,8 @@ class StateSpace(Storage):
     def _find_survivor(self, model: int) -> int:
         """Return the number of the model state in which a process restarts if it crashes in the state `model`."""
         if model not in self._survivors:
-            self._survivors[model] = self.model.intern_state(self.calls.recover(self.model.states[model]))
+            self._survivors[model] = self.model.states.intern(self.calls.recover(self.model.states[model]))
+            self._flush()
         return self._survivors[model]
 
     def _build_batch(self, work: StepBatch, incoming: Array | None = None) -> None:
@@ -381,7 +437,7 @@ class StateSpace(Storage):
             more += [1] * (len(answers) - 1) + [0] * bool(answers)
         if not numbers:
             return
-        self.model.flush()
+        self._flush()
         total = len(states)
         self.locals = reserve_hashed(self.locals, total * self.processes + 1)
         reserve(self.joint_steps, total)

@@ -12,8 +12,10 @@ pasts keep the past of each send; *light* ones do not.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial
+from itertools import islice
 from typing import NamedTuple
 
 import numpy as np
@@ -21,7 +23,7 @@ import numpy as np
 from precede.checker.core.limits import LimitMonitor
 from ..explicit.abstraction_levels import FULL
 from ..explicit.enabled_actions import FIFO, UNORDERED
-from ..explicit.parallel_calls import do_nothing
+from ..explicit.parallel_calls import CallBatch
 from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import StateSpace
 from ..explicit.tables import Array, reserve, reserve_hashed
@@ -34,6 +36,8 @@ from .violations import any_unjustified_wait, record_initial, record_internals, 
 
 BATCH_SIZE = 1 << 14
 """The number of (local state, packet) pairs in one batch."""
+BATCHES_AHEAD = 16
+"""The number of batches that the workers may be ahead. It evens out their sizes."""
 
 FRONTIER_CHUNK = 1 << 16
 """The number of frontiers for which capacity is reserved at a time."""
@@ -86,7 +90,6 @@ class Closure:
         self._indexed_events = 1
         self._late = 0
         """The number of late packets among those indexed last; see `index_packets`."""
-        self._pending_build: Callable[[], None] = do_nothing
         space.sends.weight[0] = level
         space.initial_state()
         if monitor.active:
@@ -101,7 +104,8 @@ class Closure:
                 self.complete = True
                 return
             self.rounds += 1
-            if not (self._call_sends(new) and self._process_pairs(new)):
+            build_sends = self._call_sends(new)
+            if build_sends is None or not self._process_pairs(new, build_sends):
                 return
 
     def _must_stop(self) -> bool:
@@ -148,8 +152,11 @@ class Closure:
             reserve(entries, size - int(entries.size[0]))
             entries.size[0] = size
 
-    def _call_sends(self, new: PendingRanges) -> bool:
-        """Call the model for the sends and internal steps of new local states, and index them; False if stopped."""
+    def _call_sends(self, new: PendingRanges) -> Callable[[], None] | None:
+        """Index the new local states, and call the model for their sends and internal steps.
+
+        Returns the function that builds those steps; None if stopped.
+        """
         space = self.space
         begin, end = new.locals
         own = np.arange(begin, end, dtype=np.int32)
@@ -157,15 +164,12 @@ class Closure:
         senders = own[(known < space.bounds.sends) & (space.locals.sent[begin:end] < space.per_process)]
         first, *rest = np.array_split(senders, 1 + len(senders) * space.system.width // 10_000)  # to report progress
         if not space.call_sends(first, self.watch.is_interrupted, partial(self._add_to_index, new)):
-            return False
+            return None
         if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in rest):
-            return False
+            return None
         others = own[self.index.locals.frontier[begin:end] != 0] if space.system.has_internal else own[:0]
         internal = space.call_internals(others, self.watch.is_interrupted)
-        if internal is None:
-            return False
-        self._pending_build = partial(self._build_sends, senders, others, internal)
-        return True
+        return None if internal is None else partial(self._build_sends, senders, others, internal)
 
     def _build_sends(self, senders: Array, others: Array, internal: Array) -> None:
         """Build and check the sends of the local states `senders`, and the internal steps of `others`."""
@@ -191,33 +195,30 @@ class Closure:
             space.locals,
         )  # fmt: skip
 
-    def _process_pairs(self, new: PendingRanges) -> bool:
+    def _process_pairs(self, new: PendingRanges, build_sends: Callable[[], None]) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped.
 
-        While the worker process calls the model for one batch, this one stores the previous batch and finds the next.
+        The workers call the model for the next batches while this process runs `build_sends`, and then builds the
+        steps of the earliest batch.
         """
+        space, begun = self.space, deque[tuple[Array, CallBatch]]()
+        ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD  # a built batch may switch to sampling, or drop states
         batches = filter(len, self._iter_batches(new))
-        pairs = next(batches, None)
-        is_done = True
-        while pairs is not None and is_done:
-            following: list[Array | None] = []
 
-            def meanwhile(following: list[Array | None] = following) -> None:
-                self._build_pending()
-                following.append(next(batches, None))
+        def begin_batches(count: int) -> None:
+            begun.extend((pairs, space.begin_receives(pairs)) for pairs in islice(batches, count - len(begun)))
 
-            is_done = self.space.call_receives(pairs, self.watch.is_interrupted, meanwhile)
-            if is_done:
-                self._pending_build = partial(self._build_receipts, pairs)
-                is_done = not self._must_stop()
-            (pairs,) = following
-        self._build_pending()
-        return is_done and not self._must_stop()
-
-    def _build_pending(self) -> None:
-        """Build the local steps for the latest batch of model calls."""
-        build, self._pending_build = self._pending_build, do_nothing
-        build()
+        begin_batches(ahead)
+        build_sends()
+        while begun:
+            begin_batches(ahead + 1)
+            pairs, batch = begun.popleft()
+            if not space.finish_receives(batch, self.watch.is_interrupted):
+                return False
+            self._build_receipts(pairs)
+            if self._must_stop():
+                return False
+        return not self._must_stop()
 
     def _build_receipts(self, pairs: Array) -> None:
         """Build the receive steps of these (local state, packet) pairs, and record their violations."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from forced_workers import force_workers
 from precede import check
-from precede.checker.search.explicit import blocks, breadth_first, parallel_calls, search
-from two_processors import allow_second_process
+from precede.checker.search.explicit import blocks, breadth_first, search
 
 PROBLEMS = {
     "rst": {"sends": 3},
@@ -33,17 +33,7 @@ def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypat
         patch.setattr(breadth_first, "should_prefetch_calls", lambda *_: False)
         without_worker = run_check(model)
 
-    batches = []
-    begin = parallel_calls.WorkerProcess.begin
-
-    def record_batch(self: parallel_calls.WorkerProcess, batch: parallel_calls.CallBatch) -> None:
-        batches.append(batch)
-        begin(self, batch)
-
-    allow_second_process(monkeypatch)
-    monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", record_batch)
-    monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 30)
-    monkeypatch.setattr(parallel_calls, "BLOCK_SIZE", 4)
+    log = force_workers(monkeypatch)
     monkeypatch.setattr(breadth_first, "PREFETCH_BATCH_SIZE", 40)
     assert run_check(model) == without_worker
-    assert len(batches) > 1
+    assert log.merged > 1

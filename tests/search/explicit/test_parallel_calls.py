@@ -1,222 +1,346 @@
-"""Tests of the worker process that evaluates a share of the model calls: results must equal those without it.
+"""Tests of the workers that share the model calls: whatever a model does, the outcome equals that of one process.
 
-The main process takes blocks of calls from the front of a batch, and the worker takes them from the back.
-
-`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
-if any, are the ids of these cases.
+The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
 """
 
 from __future__ import annotations
 
-import gc
 import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
 
-import numpy as np
+import psutil
 import pytest
 
-from precede.checker.core.bounds import Bounds
-from precede.checker.core.loading import LoadedModel, load_model
-from precede.checker.core.model_calls import ModelCalls
+import forced_workers
+import precede
+from forced_workers import force_workers
+from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.search.explicit import parallel_calls
-from precede.checker.search.explicit.call_results import ResultStore
-from precede.checker.search.explicit.parallel_calls import BlockQueue
-from precede.checker.search.histories import explore_histories
-from precede.checker.support.errors import ModelError
-from precede.models import Packet, Step
+from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.portable import cpu_quota, current_memory
+from precede.checker.support.process_pool import ProcessPool, Task
+
+MODELS = """
+import collections, dataclasses, enum, functools, os, sys, time
+from typing import NamedTuple
+from precede.models import Model, Packet, Step
 from precede.models.rst import RST
-from two_processors import allow_second_process
 
-PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
+class Phase(enum.Enum):
+    IDLE, SENT, HEARD = range(3)
 
+@dataclasses.dataclass(slots=True)
+class Process:
+    me: int
+    clock: collections.defaultdict
+    log: list
+    phase: Phase
+    unset: object
 
-def run_check(
-    model: str, min_batch: int, monkeypatch: pytest.MonkeyPatch
-) -> tuple[dict[str, object], list[object], list[int]]:
-    """Return the result, the model states in order of discovery, and the size of each batch for the worker.
+class Note(NamedTuple):
+    text: str
+    weight: float
 
-    `min_batch` is the smallest batch of calls for which the worker is used.
-    """
-    bounds = Bounds(3, 3)
-    calls = ModelCalls(load_model(model), bounds)
-    batches: list[int] = []
-    begin = parallel_calls.WorkerProcess.begin
+UNSET = object()
 
-    def record_batch_size(self, batch):
-        batches.append(len(batch.requests))
-        begin(self, batch)
+@functools.cache
+def note(sender):
+    return Note(f"from {sender}", sender / 2)
 
-    states = []
-    number_of_state = ResultStore.intern_state
+class Mutable(Model):
+    '''Delivers in the order of each sender, which violates causal order.'''
 
-    def record_state(self, state):
-        states.append(state)
-        return number_of_state(self, state)
+    def start(self, me, processes):
+        return Process(me, collections.defaultdict(lambda: 0), [], Phase.IDLE, UNSET)
 
-    with monkeypatch.context() as patch:
-        patch.setattr(parallel_calls, "MIN_FORK_BATCH", min_batch)
-        patch.setattr(parallel_calls, "BLOCK_SIZE", 3)
-        patch.setattr(parallel_calls.WorkerProcess, "begin", record_batch_size)
-        patch.setattr(ResultStore, "intern_state", record_state)
-        allow_second_process(patch)
-        result = explore_histories(calls, bounds, PROPERTIES).as_json()
-    for name in ("seconds", "peak_memory_bytes", "notes"):
-        result.pop(name)
-    return result, list(dict.fromkeys(states)), batches
+    def send(self, state, message):
+        state.phase = Phase.SENT
+        packets = []
+        for to in sorted(message.dests):
+            state.clock["to", to] += 1  # S1
+            packets.append(Packet(state.me, to, message, [state.clock["to", to]]))
+        return Step(state, packets)
 
+    def receive(self, state, packet):
+        assert state.unset is UNSET
+        if packet.control[0] != state.clock.get(packet.sender, 0) + 1:  # R1
+            return None
+        state.clock[packet.sender] += 1  # R2
+        state.log.append(note(packet.sender))
+        state.phase = Phase.HEARD
+        return Step(state, (), (packet.message,))
 
-def all_but_two(queue: BlockQueue, block: int) -> bool:
-    """Take all blocks but the last two, whatever the other process has taken."""
-    return block < queue.all_blocks - 2  # type: ignore[attr-defined]
-
-
-WORK_SPLITS = {
-    "as it comes": (BlockQueue.take_first, BlockQueue.take_last),
-    "all is done here": (lambda *_: True, lambda *_: False),
-    "all is done there": (lambda *_: False, lambda *_: True),
-    "all is done twice": (lambda *_: True, lambda *_: True),
-    "nobody begins": (lambda *_: False, lambda *_: False),
-    "some is done twice": (all_but_two, lambda _, block: block >= 1),
-    "some is left": (lambda _, block: block < 1, lambda queue, block: not all_but_two(queue, block)),
-}
-"""Forced divisions of the blocks: whether the main process ("here") and the worker ("there") take a block."""
-
-
-@pytest.mark.sweep(
-    "rst-some is left",
-    "ks-as it comes",
-    "ks-all is done here",
-    "ks-all is done there",
-    "ks-all is done twice",
-    "ks-nobody begins",
-    "ks-some is done twice",
-    "ks-some is left",
-    "jang-as it comes",
-    "jang-all is done here",
-    "jang-all is done there",
-    "jang-all is done twice",
-    "jang-nobody begins",
-    "jang-some is done twice",
-    "jang-some is left",
-    "rst-nobody begins",
-    "rst-some is done twice",
-)
-@pytest.mark.parametrize("way", WORK_SPLITS)
-@pytest.mark.parametrize("model", ["rst", "ks", "jang"])
-def test_counts_labels_and_the_numbers_of_states_are_the_same(
-    model: str, way: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    serial_result, serial_states, serial_batches = run_check(model, 1 << 60, monkeypatch)
-    begin = BlockQueue.begin
-
-    def noting(self, blocks):
-        self.all_blocks = blocks
-        begin(self, blocks)
-
-    take_first, take_last = WORK_SPLITS[way]
-    monkeypatch.setattr(BlockQueue, "begin", noting)
-    monkeypatch.setattr(BlockQueue, "take_first", take_first)
-    monkeypatch.setattr(BlockQueue, "take_last", take_last)
-    parallel_result, parallel_states, batches = run_check(model, 8, monkeypatch)
-    assert not serial_batches and len(batches) > 3 and sum(batches) > 100
-    assert parallel_result == serial_result
-    assert parallel_states == serial_states
-
-
-def test_the_two_ends_of_the_block_queue_meet_in_the_middle() -> None:
-    queue = BlockQueue()
-    for blocks in (5, 2):
-        queue.begin(blocks)
-        assert queue.take_first(0) and queue.take_last(blocks - 1)
-        assert [queue.take_first(1), queue.take_last(1)] == [blocks > 2, False]
-
-
-def test_the_overlapped_task_runs_once_before_the_main_process_calls(monkeypatch: pytest.MonkeyPatch) -> None:
-    allow_second_process(monkeypatch)
-    calls = ModelCalls(load_model("rst"), Bounds(3, 3))
-    model = ResultStore(calls, Bounds(3, 3), [], 1, judge_facts=False)
-    done: list[str] = []
-
-    def ask(number: int) -> tuple[Step, ...]:
-        done.append("asked")
-        return (Step(number, ()),)
-
-    for min_batch in (1, 1 << 60):
-        monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", min_batch)
-        monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", lambda self, batch: self.block_queue.begin(1))
-        monkeypatch.setattr(parallel_calls.WorkerProcess, "end", lambda self: None)
-        asked = parallel_calls.ParallelCaller(model, (ask,)).call_all(
-            0, np.array([[7]]), lambda: False, lambda: done.append("meanwhile")
-        )
-        assert asked == [int(model.answers.size[0])]
-        assert done == ["meanwhile", "asked"]
-        done.clear()
-        model.flush()
-
-
-def test_one_worker_serves_all_batches_and_ends_with_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
-    started: list[int] = []
-    fork = os.fork
-
-    def noting() -> int:
-        process = fork()
-        if process:
-            started.append(process)
-        return process
-
-    monkeypatch.setattr(os, "fork", noting)
-    _, _, batches = run_check("rst", 8, monkeypatch)
-    gc.collect()
-    assert len(started) == 1 < len(batches)
-    with pytest.raises(ChildProcessError):
-        os.waitpid(started[0], os.WNOHANG)
-
-
-@pytest.mark.parametrize("batch", [0, pytest.param(2, marks=pytest.mark.sweep)])
-def test_a_killed_worker_does_not_change_the_result(batch: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    begin, end = parallel_calls.WorkerProcess.begin, parallel_calls.WorkerProcess.end
-    batches = 0
-
-    def killing(self, sent):
-        nonlocal batches
-        if batches == batch:
-            process = self.stop.peek()[2][1]
-            os.kill(process, 9)
-            os.waitid(os.P_PID, process, os.WEXITED | os.WNOWAIT)
-        batches += 1
-        begin(self, sent)
-
-    serial_result, serial_states, _ = run_check("ks", 1 << 60, monkeypatch)
-    monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", killing)
-    parts = []
-    monkeypatch.setattr(parallel_calls.WorkerProcess, "end", lambda self: parts.append(end(self)) or parts[-1])
-    parallel_result, parallel_states, _ = run_check("ks", 8, monkeypatch)
-    assert parallel_result == serial_result and parallel_states == serial_states
-    assert len(parts) > batch + 1
-    assert [part is None for part in parts] == [number == batch for number in range(len(parts))]
-
-
-class RaisesLate(RST):
-    """Fails at the third delivery of a process."""
-
-    def receive(self, state, packet: Packet):
+class Late(RST):
+    def receive(self, state, packet):
         if sum(state.DELIV) == 2:
-            raise ArithmeticError("three is too many")
+            self.act(state, packet)
         return super().receive(state, packet)
 
+class Raises(Late):
+    def act(self, state, packet):
+        raise ArithmeticError(f"{state} gets too much")
 
-def test_a_model_error_in_the_worker_is_reported_by_the_main_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    bounds = Bounds(3, 3)
-    calls = ModelCalls(LoadedModel("late", RaisesLate(), {}, True), bounds)
-    monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 8)
-    monkeypatch.setattr(parallel_calls, "BLOCK_SIZE", 3)
-    allow_second_process(monkeypatch)
-    with pytest.raises(ModelError, match="three is too many"):
-        explore_histories(calls, bounds, ("CausalOrder",))
+class Prints(Late):
+    def act(self, state, packet):
+        print(state, packet.message[:2])
+
+class WritesToDescriptor(Late):
+    def act(self, state, packet):
+        os.write(2, b"%d" % packet.sender)
+
+SEEN = set()
+
+class Logs(Late):
+    def act(self, state, packet):
+        SEEN.add((state, packet))
+
+class Exits(Late):
+    def act(self, state, packet):
+        os._exit(0)
+
+class Hangs(Late):
+    def act(self, state, packet):
+        open("hanging", "w").close()
+        while True:
+            time.sleep(0.01)
+
+MAIN = os.getpid()
+
+class DiesInWorker(Late):
+    def act(self, state, packet):
+        if os.getpid() != MAIN:
+            os.kill(os.getpid(), 9)
+
+class ImpureInWorker(RST):
+    def receive(self, state, packet):
+        if os.getpid() != MAIN and os.urandom(1)[0] % 2:
+            return None
+        return super().receive(state, packet)
+
+class DiffersInWorker(RST):
+    def receive(self, state, packet):
+        return super().receive(state, packet) if os.getpid() == MAIN else None
+"""
 
 
-def test_a_user_model_gets_no_worker(monkeypatch: pytest.MonkeyPatch) -> None:
-    bounds = Bounds(3, 3)
-    calls = ModelCalls(LoadedModel("own", RST(), {}, False), bounds)
-    monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 1)
-    monkeypatch.setattr(parallel_calls, "WorkerProcess", None)
-    assert explore_histories(calls, bounds, ("CausalOrder",)).verdict == "holds"
+@pytest.fixture(autouse=True)
+def _models(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("models.py").write_text(MODELS, encoding="utf-8")
+
+
+def run_check(model: str, workers: int, **options: object) -> tuple[dict[str, object], str]:
+    """Return the result as JSON without time and memory, and the steps of its counterexample as text."""
+    result = precede.check(model, workers=workers, **{"sends": 3, "dests": "unicast"} | options)
+    measures = {"seconds": 0, "peak_memory_bytes": 0, "notes": 0}
+    return result.json | measures, str(result.trace and result.trace.steps)
+
+
+PROBLEMS = {
+    "facts": ("ks", {}),
+    "violation": ("rst", {"reading": "RST-1b", "engine": "states", "dests": "multicast", "sends": 2}),
+    "mutable": ("models.py:Mutable", {"property": "Integrity"}),
+    "mutable states": ("models.py:Mutable", {"engine": "states", "dests": "multicast", "sends": 2}),
+    "alternatives": ("ks", {"reading": "KS-16b", "dests": "multicast", "channel": "fifo"}),
+    "symmetry": ("ks", {"assume_symmetry": True, "dests": "multicast"}),
+    "restarts": ("ks", {"sends": 2, "crash": 1, "restart": 1, "property": ["CausalOrder", "Integrity"]}),
+    "signals": ("hybrid-buffering", {"sends": 2, "lose": 1}),
+    "buffers": ("mattern-fuenfrocken", {"engine": "histories"}),
+    "semantic": ("gk", {"dests": None, "sends": 2}),
+    "wrapped": ("ks@oldest", {"dests": "multicast", "sends": 2}),
+}
+STARTS = [("fork", 2), ("fork", 8), ("spawn", 2)]
+QUICK = {("facts", "fork", 2), ("mutable states", "fork", 2), ("violation", "fork", 8)}
+CASES = [(name, *start) for name in PROBLEMS for start in STARTS]
+
+
+@pytest.mark.parametrize(
+    ("name", "start", "workers"), [c if c in QUICK else pytest.param(*c, marks=pytest.mark.sweep) for c in CASES]
+)
+def test_verdicts_counts_labels_and_counterexamples_are_the_same(name, start, workers, monkeypatch) -> None:
+    model, options = PROBLEMS[name]
+    log = force_workers(monkeypatch, start)
+    alone = run_check(model, 1, **options)
+    assert not log.pids
+    assert run_check(model, workers, **options) == alone
+    assert log.merged > 3 and not log.has_given_up and len(log.pids) % workers == 0 and not log.survivors()
+
+
+def test_the_error_of_a_model_is_that_of_the_first_failing_call(monkeypatch) -> None:
+    log, messages = force_workers(monkeypatch), set()
+    for workers in (1, 3):
+        with pytest.raises(ModelError, match="gets too much") as raised:
+            run_check("models.py:Raises", workers)
+        messages.add(str(raised.value))
+    assert len(messages) == 1 and log.has_given_up and not log.survivors()
+
+
+@pytest.mark.sweep("WritesToDescriptor")
+@pytest.mark.parametrize("model", ["Prints", "WritesToDescriptor"])
+def test_a_model_prints_as_in_one_process(model, monkeypatch, capfd) -> None:
+    log = force_workers(monkeypatch)
+    run_check("rst", 1)  # it may announce that it compiles kernels
+    capfd.readouterr()
+    alone = run_check(f"models.py:{model}", 1), capfd.readouterr()
+    shared, printed = run_check(f"models.py:{model}", 2), capfd.readouterr()
+    assert shared == alone[0] and log.merged and not printed.out
+    if model == "Prints":  # the checks of the contract repeat some calls
+        assert [*dict.fromkeys(printed.err.splitlines())] == [*dict.fromkeys(alone[1].err.splitlines())] != []
+    assert printed.err
+
+
+def test_a_model_that_changes_a_variable_changes_it_in_this_process(monkeypatch) -> None:
+    from precede.checker.core.loading.user_code import run_file
+
+    log, seen = force_workers(monkeypatch), run_file(Path("models.py")).module.SEEN
+    run_check("models.py:Logs", 2)
+    with_workers = set(seen)
+    run_check("models.py:Logs", 1)
+    assert seen == with_workers != set() and log.has_given_up
+
+
+@pytest.mark.sweep
+def test_a_killed_worker_does_not_change_the_result(monkeypatch) -> None:
+    log = force_workers(monkeypatch)
+    assert run_check("models.py:DiesInWorker", 2) == run_check("models.py:DiesInWorker", 1)
+    assert len(log.pids) > 4 and not log.survivors()
+
+
+def test_a_broken_contract_counts_even_if_only_a_worker_sees_it(monkeypatch) -> None:
+    force_workers(monkeypatch, block_size=64)
+    with pytest.raises(ImpureModel, match="two answers"):
+        run_check("models.py:ImpureInWorker", 2, engine="states", dests="multicast")
+
+
+@pytest.mark.sweep
+def test_spawned_workers_whose_results_differ_are_not_used(monkeypatch) -> None:
+    log = force_workers(monkeypatch, "spawn")
+    monkeypatch.setattr(parallel_calls, "COMPARED_BLOCKS", 1)
+    assert run_check("models.py:DiffersInWorker", 2) == run_check("models.py:DiffersInWorker", 1)
+    assert log.has_given_up
+
+
+def start_python(code: str, start: str, *arguments: str) -> subprocess.Popen[str]:
+    """Run a script without a `__main__` guard, in which `pool` tells what the forced workers do."""
+    folder = str(Path(forced_workers.__file__).parent)
+    head = f"import sys, pytest; sys.path.append({folder!r}); import forced_workers, precede\n"
+    Path("script.py").write_text(f"{head}pool = forced_workers.force_workers(pytest.MonkeyPatch(), {start!r})\n{code}")
+    pipe = subprocess.PIPE
+    return subprocess.Popen(
+        [sys.executable, "script.py", *arguments], stdout=pipe, stderr=pipe, text=True, start_new_session=True
+    )
+
+
+def start_command(model: str, start: str, *options: str) -> subprocess.Popen[str]:
+    code = "from precede.checker.cli import main\nmain()"
+    return start_python(code, start, "check", f"models.py:{model}", "--sends", "3", "--engine", "states", *options)
+
+
+def assert_session_ends(leader: int) -> None:
+    def members() -> list[int]:
+        found = []
+        for process in psutil.process_iter(["status"]):
+            try:
+                found += [process.pid] * (os.getsid(process.pid) == leader and process.info["status"] != "zombie")
+            except OSError:
+                continue
+        return found
+
+    deadline = time.monotonic() + 20
+    while members() and time.monotonic() < deadline:
+        time.sleep(0.05)
+    assert not members()
+
+
+@pytest.mark.sweep
+def test_spawned_workers_get_the_classes_of_a_script_and_do_not_run_it_again() -> None:
+    Path("helper.py").write_text("open('runs', 'a').write('helper ')\nLIMIT = 0\n")
+    code = f"""{MODELS}
+import helper
+open("runs", "a").write("script ")
+helper.LIMIT = 1
+
+class Limited(Mutable):
+    def receive(self, state, packet):
+        import helper as again
+        assert helper.LIMIT == again.LIMIT == 1
+        return super().receive(state, packet)
+
+measures = dict(seconds=0, peak_memory_bytes=0, notes=0)
+one, two = (precede.check(Limited, sends=2, engine="states", workers=n).json | measures for n in (1, 2))
+print(one == two, one["verdict"], pool.merged > 3, pool.has_given_up)
+"""
+    assert start_python(code, "spawn").communicate()[0] == "True violated True False\n"
+    assert Path("runs").read_text() == "helper script "
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("start", ["fork", "spawn"])
+def test_a_model_that_ends_python_is_reported_as_in_one_process(start) -> None:
+    alone, shared = (start_command("Exits", start, "--workers", workers) for workers in "12")
+    assert alone.communicate()[1].splitlines()[-1] == shared.communicate()[1].splitlines()[-1]
+    assert alone.returncode == shared.returncode == ModelError.exit_code
+    assert_session_ends(shared.pid)
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("start", ["fork", "spawn"])
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+def test_a_signal_ends_a_hanging_model_as_in_one_process_and_leaves_no_worker(start, number) -> None:
+    outcomes = []
+    for workers in "12":
+        Path("hanging").unlink(missing_ok=True)
+        child = start_command("Hangs", start, "--workers", workers)
+        while not Path("hanging").exists():
+            assert child.poll() is None
+            time.sleep(0.02)
+        time.sleep(0.5)  # until the earlier blocks are merged
+        child.send_signal(number)
+        output, errors = child.communicate()
+        assert "Traceback" not in errors
+        outcomes.append((child.returncode, "the last call of the model was broken off" in output))
+        assert_session_ends(child.pid)
+    assert outcomes[0] == outcomes[1] and outcomes[0][1] == (number != signal.SIGKILL)
+
+
+@pytest.mark.sweep
+def test_the_time_limit_ends_a_model_that_hangs_in_a_worker(monkeypatch) -> None:
+    log = force_workers(monkeypatch)
+    run_check("rst", 1, engine="states")  # loads the kernels
+    alone, shared = (run_check("models.py:Hangs", n, time_limit=3, engine="states")[0] for n in (1, 2))
+    assert alone["stopped"] == shared["stopped"] and "broken off" in str(shared["stopped"])
+    assert log.pids and not log.survivors()
+
+
+def test_the_memory_limit_counts_the_workers(monkeypatch) -> None:
+    force_workers(monkeypatch)
+    hoard, pool = [], ProcessPool()
+    with LimitMonitor(Limits(memory_bytes=current_memory() + (50 << 20)), None) as watch:
+        assert not watch.must_stop(0, 0, 0, 0)
+        watch.replace_pool(pool)
+        pool.fork(2, lambda: lambda request: hoard.append(request * (60 << 20)) or b"done")
+        pool.submit([task := Task(b"x")], is_urgent=False)
+        assert pool.wait(task, 60) and task.reply == b"done"
+        assert watch.must_stop(0, 0, 0, 0) and "memory limit" in watch.reason
+    assert pool.is_stopped
+
+
+@pytest.mark.parametrize(
+    ("line", "files", "expected"),
+    [
+        ("0::/a/b", {"a/b/cpu.max": "max 100000", "a/cpu.max": "250000 100000"}, 3),
+        ("0::/elsewhere", {"cpu.max": "50000 100000"}, 1),
+        ("0::/", {"cpu.max": "max 100000"}, None),
+        ("3:cpu,cpuacct:/", {"cpu,cpuacct/cpu.cfs_quota_us": "400", "cpu,cpuacct/cpu.cfs_period_us": "100"}, 4),
+        ("3:cpu:/", {"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.cfs_period_us": "100000"}, None),
+    ],
+)
+def test_the_quota_of_a_container_limits_the_default_number_of_workers(line, files, expected, tmp_path) -> None:
+    for name, text in (files | {"membership": f"4:memory:/x\n{line}"}).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(f"{text}\n")
+    assert cpu_quota(tmp_path, tmp_path / "membership") == expected

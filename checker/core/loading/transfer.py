@@ -1,0 +1,86 @@
+"""Pickles a model together with its code, for a process that is started afresh and not forked.
+
+The user's files are not run again there: a script may lack a `__main__` guard, a notebook has no file, and a module's
+globals may have been set after its import. Only libraries are imported.
+"""
+
+from __future__ import annotations
+
+import pickle
+import sys
+from contextlib import ExitStack
+from enum import Enum
+from functools import cached_property, lru_cache
+from io import BytesIO
+from types import FunctionType, MemberDescriptorType, ModuleType
+from typing import Any, NamedTuple
+
+import cloudpickle
+
+from ..identity import _Reference
+
+_CACHED_FUNCTION = type(lru_cache(len))
+
+
+class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """Adds what cloudpickle lacks: slots, which are part of a state's identity, and the caches of `functools`."""
+
+    def reducer_override(self, value: Any) -> Any:
+        kind = type(value)
+        if kind is _Reference:  # it may refer to the globals of a function, of which the copy has only a part
+            return kind, (self.globals_ref.get(id(value.target), value.target),)
+        if kind is cached_property:
+            return kind, (value.func,), {"attrname": value.attrname}
+        if kind is _CACHED_FUNCTION and value.__module__ in cloudpickle.list_registry_pickle_by_value():
+            return _cache_function, (value.__wrapped__, value.cache_parameters())
+        reduced = super().reducer_override(value)
+        if isinstance(value, type) and "__slots__" in vars(value) and reduced is not NotImplemented:
+            members, _ = reduced[2]
+            for name in [name for name, member in members.items() if type(member) is MemberDescriptorType]:
+                del members[name]
+            _, _, bases, namespace, *_ = reduced[1]
+            if not issubclass(value, Enum) and NamedTuple not in bases:  # that base adds the slots itself
+                namespace["__slots__"] = value.__slots__
+        return reduced
+
+
+def _cache_function(function: Any, parameters: dict[str, Any]) -> Any:
+    return lru_cache(**parameters)(function)
+
+
+def dump_with_code(value: Any, model: object, reachable: list[Any]) -> bytes:
+    """Pickle `value`, which holds `model`. `reachable` lists the objects that the model's code can reach.
+
+    Raises whatever pickling raises, for example if the model uses a lock or an open file.
+    """
+    own_package = type(model).__module__.partition(".")[0]
+    names = {getattr(part, "__module__", None) for part in reachable if isinstance(part, type | FunctionType)}
+    imported = {part.__name__: part for part in reachable if isinstance(part, ModuleType)}
+    # Instrumented modules exist in this process only.
+    names |= {name for name, module in sys.modules.copy().items() if "__marks__" in getattr(module, "__dict__", ())}
+    own = {name for name in names | imported.keys() if name in sys.modules and _is_copied(name, own_package)}
+    with ExitStack() as registered, BytesIO() as file:
+        for name in own - cloudpickle.list_registry_pickle_by_value():
+            cloudpickle.register_pickle_by_value(sys.modules[name])
+            registered.callback(cloudpickle.unregister_pickle_by_value, sys.modules[name])
+        modules = {name: module for name, module in imported.items() if name in own and name != "__main__"}
+        _ModelPickler(file).dump((value, modules))
+        return file.getvalue()
+
+
+def load_with_code(data: bytes) -> Any:
+    """Return the value that `dump_with_code` has pickled. An `import` inside a function finds the copied modules."""
+    value, modules = pickle.loads(data)
+    sys.modules.update(modules)
+    return value
+
+
+def _is_copied(name: str, own_package: str) -> bool:
+    """Return whether a module is the user's or is instrumented, and so cannot be imported."""
+    namespace, package = vars(sys.modules[name]), name.partition(".")[0]
+    if name == "__main__" or "__marks__" in namespace:
+        return True
+    file = namespace.get("__file__") or ""
+    if package == "precede" or package in sys.stdlib_module_names or not file.endswith(".py"):
+        return False
+    return package == own_package or not ("site-packages" in file or "dist-packages" in file)

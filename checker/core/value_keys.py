@@ -1,0 +1,209 @@
+"""Encodes model values as *keys*: bytes that are equal exactly for identical values, and can be decoded.
+
+Unlike a canonical form (`identity`), a key means the same in another process, so a search can number the states that
+its workers find without building them. A key is a *tree* in the format of `marshal`, which sorts sets. A value made of
+ints, strings, Booleans, None, tuples and frozensets is its own tree. Any other becomes `(tag, *trees of its parts)`,
+where the tag is a complex number that gives an index in `KeyCodec.table`.
+"""
+
+from __future__ import annotations
+
+import marshal
+from collections.abc import Hashable, Sequence
+from enum import Enum
+from gc import get_referents
+from types import NoneType
+from typing import Any
+
+from .identity import _ALIAS, _MULTISET, _OPAQUE, _REFERENCE, _SORTED_SET, Shape, freeze, pinned, shape_of, thaw
+
+MARSHAL_VERSION = 2
+"""The last version whose output does not depend on which equal objects are one object."""
+MAX_CACHED_PARTS = 1 << 13
+
+_TAG_MARK = -7.318e-301
+"""The imaginary part of every tag."""
+_TUPLE, _SET = Shape(tuple, tuple, tuple), Shape(frozenset, tuple, frozenset)
+_BYTES = Shape(bytes, tuple, lambda parts: parts[0].encode("latin-1"))
+_FIXED = (_TUPLE, _SET, _BYTES, _ALIAS, _SORTED_SET)
+_BOOL = shape_of(bool)
+_all_simple = frozenset({int, str, bool, NoneType, tuple, frozenset}).issuperset
+
+_FLAT, _NESTED = 1, 2
+"""Shortcuts to the tree of a named tuple: its fields are their own trees, or are named tuples of such fields."""
+
+
+class UnknownTag(Exception):
+    """A value needs a new entry in a table that is closed."""
+
+
+class KeyCodec:
+    """Converts between values and keys.
+
+    `table` has what a tag can stand for: a `Shape`, or the form of a constant such as an enum member or a function.
+    Processes agree on keys as long as their tables are equal.
+    """
+
+    def __init__(self) -> None:
+        self.table: list[Any] = []
+        self._tags: dict[Hashable, complex] = {}
+        self._tuple_tags: dict[type, complex] = {}
+        self._shortcuts: dict[type, int] = {tuple: _FLAT, frozenset: _FLAT, int: _FLAT}
+        self._is_closed = False
+        self._max_cached = 1 << 62
+        self._keys: set[bytes] = set()
+        self._keys_by_form: dict[Hashable, bytes] = {}
+        self._trees: dict[Hashable, Any] = {}
+        self._values: dict[bytes, Any] = {}
+        for shape in _FIXED:
+            self._tag(shape)
+
+    def close(self, max_cached: int) -> None:
+        """Become the codec of a worker: raise UnknownTag instead of extending the table, and keep the caches small."""
+        self._is_closed, self._max_cached = True, max_cached
+        self._inherited = self._keys, self._keys_by_form  # freeing them would copy the pages of a forked process
+        self._keys, self._keys_by_form = set(), {}
+
+    def encode(self, value: Any) -> bytes:
+        """Return the key of a value."""
+        kind, guess = type(value), None
+        if shortcut := self._shortcuts.get(kind):
+            tags = self._tuple_tags
+            if shortcut == _NESTED:
+                tree = (tags[kind], *[(tags[type(p)], *p) if type(p) in tags else p for p in value])
+            else:
+                tree = (tags[kind], *value) if kind in tags else value
+            try:
+                guess = marshal.dumps(tree, MARSHAL_VERSION)
+            except ValueError:
+                pass
+            else:
+                # `marshal` also takes lists, whose aliases it forgets, and writes any buffer as bytes. No key has them.
+                if guess in self._keys:
+                    return guess
+                if shortcut == _FLAT and _is_own_tree(tree[1:] if kind in tags else (tree,)):
+                    return self._remember(guess)
+        form = freeze(value)
+        if (key := self._keys_by_form.get(form)) is None:
+            key = marshal.dumps(self._build_tree(form), MARSHAL_VERSION)
+            if key != guess:
+                if len(self._keys_by_form) >= self._max_cached:
+                    self._keys_by_form.clear()
+                self._keys_by_form[form] = key
+        if key == guess:
+            self._remember(key)
+        elif shortcut:
+            self._shortcuts[kind] = _NESTED if shortcut == _FLAT and kind in self._tuple_tags else 0
+        return key
+
+    def _remember(self, key: bytes) -> bytes:
+        if len(self._keys) >= 8 * self._max_cached:
+            self._keys.clear()
+        self._keys.add(key)
+        return key
+
+    def _build_tree(self, form: Any) -> Any:
+        kind = type(form)
+        if kind is not tuple:
+            if kind is bytes:
+                return self._tags[_BYTES], form.decode("latin-1")
+            if not isinstance(form, frozenset):
+                return form
+            items = self._build_trees([*frozenset.__iter__(form)])
+            if not any(map(_is_tagged, items)):
+                return frozenset(items)
+            return self._tags[_SET], *sorted(items, key=lambda item: marshal.dumps(item, MARSHAL_VERSION))
+        if not form or type(shape := form[0]) is not Shape:
+            items = self._build_trees(form)
+            return (self._tags[_TUPLE], *items) if any(map(_is_tagged, items)) else tuple(items)
+        if shape is _BOOL:
+            return bool(form[1])
+        if shape is _REFERENCE or shape is _OPAQUE or shape is _MULTISET:
+            return (self._tag(form),)
+        return self._tag(shape), *self._build_trees(form[1:])
+
+    def _build_trees(self, forms: Sequence[Any]) -> list[Any]:
+        """Return the trees of the parts of a value. Most parts recur, so they are cached."""
+        cache, trees = self._trees, []
+        if len(cache) >= MAX_CACHED_PARTS:
+            cache.clear()
+        for form in forms:
+            if type(form) is int or form is None:
+                tree = form
+            elif (tree := cache.get(form)) is None:
+                tree = cache[form] = self._build_tree(form)
+            trees.append(tree)
+        return trees
+
+    def _tag(self, entry: Any) -> complex:
+        if (tag := self._tags.get(entry)) is not None:
+            return tag
+        if self._is_closed:
+            raise UnknownTag
+        tag = self._append(entry)
+        if type(entry) is tuple and entry[0] is _REFERENCE and isinstance(member := thaw(entry), Enum):
+            for form in map(freeze, type(member)):  # each later entry would restart the workers
+                if form not in self._tags:
+                    self._append(form)
+        return tag
+
+    def _append(self, entry: Any) -> complex:
+        tag = self._tags[entry] = complex(len(self.table), _TAG_MARK)
+        self.table.append(entry)
+        if type(entry) is Shape and entry not in _FIXED and issubclass(entry.kind, tuple) and _is_record(entry):
+            self._tuple_tags[entry.kind], self._shortcuts[entry.kind] = tag, _FLAT
+        return tag
+
+    def decode(self, key: bytes) -> Any:
+        """Return a value that has this key. It is a snapshot: nobody may change it."""
+        if (value := self._values.get(key)) is None:
+            tree = marshal.loads(key)
+            value = self._build_value(tree, []) if _is_tagged(tree) else tree
+            if self._is_closed:
+                if len(self._values) >= self._max_cached:
+                    self._values.clear()
+                self._values[key] = value
+        return value
+
+    def _build_value(self, tree: Any, mutables: list[Any]) -> Any:
+        entry = self.table[int(tree[0].real)]
+        if type(entry) is not Shape:
+            return thaw(entry)
+        if entry is _ALIAS:
+            return mutables[tree[1]]
+        value = entry.build([
+            self._build_value(p, mutables) if type(p) is tuple and p and type(p[0]) is complex else p for p in tree[1:]
+        ])  # fmt: skip
+        if entry.is_mutable:
+            mutables.append(value)
+        return value
+
+    def export_table(self) -> list[tuple[str, Any]]:
+        """Return the table as classes and constants, to be pickled together with the model."""
+        entries = []
+        for entry in self.table[len(_FIXED) :]:
+            value = entry.kind if type(entry) is Shape else thaw(entry)
+            entries.append(("class" if type(entry) is Shape else "pinned" if id(value) in pinned else "value", value))
+        return entries
+
+    def import_table(self, entries: list[tuple[str, Any]]) -> None:
+        """Fill the table of a new codec with the result of `export_table` in another process."""
+        pinned.update((id(value), value) for what, value in entries if what == "pinned")
+        for what, value in entries:
+            self._append(shape_of(value) if what == "class" else freeze(value))
+
+
+def _is_record(shape: Shape) -> bool:
+    """Return whether the values of a subclass of tuple are just their items, and iterate like a tuple."""
+    return not shape.may_change and shape.kind.__iter__ is tuple.__iter__  # type: ignore[attr-defined]
+
+
+def _is_tagged(tree: Any) -> bool:
+    return type(tree) is tuple and len(tree) > 0 and type(tree[0]) is complex
+
+
+def _is_own_tree(level: Sequence[Any]) -> bool:
+    while _all_simple(map(type, level)):
+        if not (level := get_referents(*level)):
+            return True
+    return False

@@ -1,0 +1,62 @@
+"""A patch that makes even small searches share their model calls with worker processes, on any machine."""
+
+import os
+import threading
+import time
+from dataclasses import dataclass, field
+
+from precede.checker.search.explicit import parallel_calls
+from precede.checker.search.explicit.call_results import ResultStore
+from precede.checker.support import portable
+from precede.checker.support.process_pool import ProcessPool
+
+
+@dataclass
+class WorkerLog:
+    """The workers' process ids, the number of their blocks that were merged, and whether a search went on alone."""
+
+    pids: list[int] = field(default_factory=list)
+    merged: int = 0
+    has_given_up: bool = False
+
+    def survivors(self):
+        """Return the workers that still exist, if only as zombies."""
+        return [pid for pid in self.pids if os.path.exists(f"/proc/{pid}")]
+
+
+def force_workers(monkeypatch, start="fork", block_size=8):
+    """Report two processors, share every batch, and start workers by "fork" or "spawn". Return a `WorkerLog`."""
+    log, existing_threads = WorkerLog(), set(threading.enumerate())  # Spark or a browser may have left idle threads
+    monkeypatch.setattr(threading, "active_count", lambda: 1 + len(set(threading.enumerate()) - existing_threads))
+    monkeypatch.setattr(portable, "cpu_count", lambda: 2)
+    for name in ("FORK_SECONDS", "SPAWN_SECONDS", "MIN_SHARED_SECONDS"):
+        monkeypatch.setattr(parallel_calls, name, 0)
+    for name in ("FIRST_BLOCK_SIZE", "MAX_BLOCK_SIZE"):
+        monkeypatch.setattr(parallel_calls, name, block_size)
+    if start == "spawn":
+        monkeypatch.setattr(parallel_calls, "can_fork", lambda: False)
+        monkeypatch.setattr(parallel_calls, "MAX_SPAWNS", 8)
+    launch, merge, stop = (
+        getattr(ProcessPool, start),
+        ResultStore.merge_block,
+        parallel_calls.ParallelCaller._stop_workers,
+    )
+
+    def launch_and_wait(pool, *arguments):
+        launch(pool, *arguments)
+        log.pids += [worker.pid for worker in pool._workers]
+        while not pool.is_ready and not pool.has_failed:
+            time.sleep(0.01)
+
+    def count_merge(*arguments):
+        log.merged += 1
+        return merge(*arguments)
+
+    def record_stop(caller, is_final):
+        log.has_given_up |= is_final
+        stop(caller, is_final)
+
+    monkeypatch.setattr(ProcessPool, start, launch_and_wait)
+    monkeypatch.setattr(ResultStore, "merge_block", count_merge)
+    monkeypatch.setattr(parallel_calls.ParallelCaller, "_stop_workers", record_stop)
+    return log
