@@ -203,7 +203,6 @@ class BreadthFirstSearch(BlockSearch):
             return self._expand_until(numbers, len(numbers))
         prefetcher = CallPrefetcher(self, self.level, numbers)
         while self._position < len(numbers):
-            self.threads.close()
             if not prefetcher.fetch_next_batch(lambda ready: self._expand_until(numbers, ready)):
                 return False
         return True
