@@ -1,0 +1,46 @@
+"""Tests that `precede check NAME` is small enough for every built-in model to finish within a minute on two cores.
+
+The sizes stand for the time: the largest default check, of `serialised-multicast`, needs about a quarter of the minute.
+"""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from precede import check
+from precede.checker.cli import run
+from precede.checker.cli.check import parse_check
+from precede.models.catalog import CATALOG
+
+MAX_SIZES = {"distinct_states": 4_000_000, "transitions": 12_000_000, "local_states": 300_000}
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", CATALOG)
+def test_the_default_check_is_small_and_has_the_listed_bound(name, capsys):
+    result = check(name)
+    assert result.holds and not result.sending["stopped"], result
+    assert {what: result.json[what] for what, most in MAX_SIZES.items() if (result.json[what] or 0) > most} == {}
+    assert run(["list", name, "--json", "-"]) == 0
+    assert json.loads(capsys.readouterr().out)["models"][0]["default_sends"] == result.bounds["sends"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "sends"),
+    [
+        ("rst", 4),
+        ("birman-joseph-stable", 2),
+        ("mostefaoui-raynal --engine states", 3),
+        ("mostefaoui-raynal --sends 5", 5),
+        ("birman-joseph-stable --processes 2", 4),
+        ("birman-joseph-stable --search random", 4),
+    ],
+)
+def test_a_smaller_default_applies_unless_an_option_sets_the_bound(arguments, sends):
+    assert parse_check(arguments.split()).build_problem().bounds.sends == sends
+
+
+def test_the_output_names_a_smaller_default():
+    assert "this model's default is 2 sends" in check("birman-joseph-stable", max_states=10)
