@@ -64,7 +64,7 @@ class _Schedule:
     """A progress callback that pauses a long check for small searches, so that they are done when it is stopped.
 
     They get `TIME_SHARE` of the time that the check should need. If it should not finish within its time limit, they
-    get up to half of that limit.
+    get up to half of that limit. One pause comes halfway to the memory limit, since a program's replies stay cached.
     """
 
     def __init__(self, series: SearchSeries[Any], on_progress: OnProgress) -> None:
@@ -73,6 +73,8 @@ class _Schedule:
         self._time_limit = series.limits.seconds or inf
         self._started = search_time()
         self._next_pause = min(FIRST_PAUSE, self._time_limit / 4)
+        memory_limit = series.limits.memory_bytes
+        self._pause_memory = inf if memory_limit is None else (current_memory() + memory_limit) / 2
         self._progress = Progress(0, 0, 0, 0, 0.0, 0)
         self._own_seconds = 0.0
 
@@ -83,14 +85,20 @@ class _Schedule:
         if series.running_sends or (self._progress.engine and not progress.engine):  # a trial, or a follow-up search
             return
         self._progress, self._own_seconds = progress, elapsed - series.extension_seconds
-        if elapsed < self._next_pause:
+        if progress.memory_bytes > self._pause_memory:
+            self._pause_memory = inf
+        elif elapsed < self._next_pause:
             return
         left = self._time_limit - elapsed
-        seconds = self._own_seconds if left == inf else min(left, self._time_limit / 2 - series.extension_seconds)
+        seconds = (
+            max(FIRST_PAUSE, self._own_seconds)
+            if left == inf
+            else min(left, self._time_limit / 2 - series.extension_seconds)
+        )
         with use_workers(1):  # the workers belong to the paused search
             series.extend(seconds, progress.engine, self._is_worth_a_pause, self._on_progress)
         elapsed = self._elapsed()
-        self._next_pause = min(elapsed * REPEAT_FACTOR, (elapsed + self._time_limit) / 2)
+        self._next_pause = min(max(self._next_pause, elapsed * REPEAT_FACTOR), (elapsed + self._time_limit) / 2)
 
     def finish(self, stopped: Stopped) -> None:
         """Run the small searches for which there is room after the check has stopped."""

@@ -20,7 +20,7 @@ import pytest
 import toy_replicas
 from precede import check
 from precede.checker.cli import run
-from precede.checker.core import programs
+from precede.checker.core import limits, programs
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.search import deepening, dispatch, estimate
 from precede.checker.support import clock
@@ -86,6 +86,7 @@ def test_a_state_limit_adds_the_largest_bound_that_fits(options):
     assert result.result.completed.distinct_states == 484
     assert "largest completed bound: 3 processes with at most 2 multicasts" in result
     assert "there CausalOrder, Delivery and NoNeedlessDelay hold" in result
+    assert "largest completed bound" in result._repr_html_()
 
 
 @pytest.mark.parametrize("engine", ["auto", pytest.param("states", marks=sweep)])
@@ -94,6 +95,22 @@ def test_small_searches_are_done_within_the_time_limit(engine, ticking):
     assert ticking() < 52
     assert (result.exit_code, result.stopped) == (3, "the time limit of 50 s was reached")
     assert result.completed["sends"] >= 2 and result.completed["properties"] == ALL_HOLD
+
+
+def test_small_searches_are_done_before_the_memory_limit_is_reached(monkeypatch):
+    """The memory of this search grows by a byte with each of its states, and is never freed."""
+    memory, must_stop = [0], LimitMonitor.must_stop
+
+    def grow(monitor, states, *more):
+        memory[0] = memory[0] if monitor.limits.is_nested else states
+        return must_stop(monitor, states, *more)
+
+    monkeypatch.setattr(LimitMonitor, "must_stop", grow)
+    monkeypatch.setattr(deepening, "FIRST_PAUSE", 600)
+    for module in (limits, deepening):
+        monkeypatch.setattr(module, "current_memory", lambda: memory[0])
+    result = check("rst", sends=3, engine="states", memory_limit=5000)
+    assert (result.verdict, result.completed["sends"]) == ("incomplete", 2)
 
 
 @sweep

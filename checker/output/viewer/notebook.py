@@ -6,12 +6,13 @@ import html
 
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.report import shortest_violation
+from precede.checker.core.report import format_completed, shortest_violation
 from precede.checker.core.result import Result
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import PrecedeError
+from precede.checker.support.progress import counted
 from precede.checker.tlc.tla_trace import TlaTrace
 from precede.models.catalog import CATALOG
 from .comparison import build_view
@@ -42,8 +43,12 @@ def result_html(result: Result) -> str:
         for p in result.properties
     )
     head = f"<b>{escape_html(result.model)}</b>: {escape_html(result.verdict)}"
+    if result.auto_stopped is not None:  # the caller has not named the bound
+        head += f" with at most {counted(result.bounds.sends, 'operation' if result.engine == 'replicas' else 'send')}"
     if not result.complete:
         head += f", {escape_html(result.stopped or 'incomplete')}"
+    if result.completed is not None:
+        head += f"<br>{escape_html(format_completed(result.completed))}"
     trace = _counterexample(result)
     return f"<p>{head}</p><table>{rows}</table>{'' if trace is None else trace_html(trace)}"
 
