@@ -45,13 +45,14 @@ def ticking(monkeypatch):
 def searches(monkeypatch):
     """Count the searches by engine and sends."""
     counter = Counter()
-    for engine, name in (("states", "explore"), ("histories", "explore_histories")):
+    originals = {"states": dispatch.explore, "histories": dispatch.explore_histories}
+    for engine, original in originals.items():
 
-        def search(calls, bounds, *more, engine=engine, original=getattr(dispatch, name), **options):
+        def search(calls, bounds, *more, engine=engine, original=original, **options):
             counter["reduced" if options.get("keep") == "reduced" else engine, bounds.sends] += 1
             return original(calls, bounds, *more, **options)
 
-        monkeypatch.setattr(dispatch, name, search)
+        monkeypatch.setattr(dispatch, original.__name__, search)
     return counter
 
 
