@@ -32,7 +32,7 @@ Value = TypeVar("Value")
 MAX_CACHED = 1 << 10
 """The cache of canonical forms is emptied when it has this many entries."""
 
-MAX_CACHED_SNAPSHOTS = 1 << 13
+MAX_CACHED_SNAPSHOTS, MAX_RECENT_FORMS = 1 << 13, 64
 
 ATOMIC_TYPES = frozenset({int, str, bytes, NoneType})
 """The types whose values are their own canonical form."""
@@ -86,7 +86,7 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
     if value_type is bool:
         return _TRUE if value else _FALSE
     address = id(value)
-    cached = _form_cache.get(address) or (_mutables is None and _snapshot_forms.get(address))
+    cached = _form_cache.get(address) or (_mutables is None and _recent_forms.get(address))
     if cached:
         return cached[0]
     changeable_before = _changeable_count
@@ -134,17 +134,18 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
 
 def freeze_snapshot(value: Any) -> Hashable:
     """Like `freeze`, for a state or packet that no model can reach. It never changes, so its form is cached."""
-    if cached := _snapshot_forms.get(id(value)):
-        return cached[0]
-    remember_form(value, form := freeze(value))
-    return form
+    if (cached := _snapshot_forms.get(id(value))) is None:
+        if len(_snapshot_forms) >= MAX_CACHED_SNAPSHOTS:
+            _snapshot_forms.clear()
+        cached = _snapshot_forms[id(value)] = freeze(value), value
+    return cached[0]
 
 
 def remember_form(snapshot: Any, form: Hashable) -> None:
-    """Cache the canonical form of a state or packet that no model can reach, for `freeze` and `freeze_snapshot`."""
-    if len(_snapshot_forms) >= MAX_CACHED_SNAPSHOTS:
-        _snapshot_forms.clear()
-    _snapshot_forms[id(snapshot)] = form, snapshot
+    """Tell `freeze` the form of a new state or packet that no model can reach, and that is about to be interned."""
+    if len(_recent_forms) >= MAX_RECENT_FORMS:
+        _recent_forms.clear()
+    _recent_forms[id(snapshot)] = form, snapshot
 
 
 def clear_form_cache() -> None:
@@ -477,5 +478,6 @@ _FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)
 _form_cache: dict[int, tuple[Hashable, Any]] = {}
 """The forms of recent deeply immutable values, by address. An entry holds its value, so the address stays taken."""
 _snapshot_forms: dict[int, tuple[Hashable, Any]] = {}
+_recent_forms: dict[int, tuple[Hashable, Any]] = {}
 _changeable_count = 0
 """Counts the frozen objects that `may_change`. A value is deeply immutable if freezing it leaves the count as it is."""

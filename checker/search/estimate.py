@@ -30,7 +30,7 @@ MAX_PAUSE = 1.5
 """The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
 
 USER_CALL_FACTOR = 4
-"""The slowdown of a call of a user's model, which is made twice and checked."""
+"""The slowdown of a call that is made twice and checked."""
 BUFFER_BYTES = 30 * 2**20
 """The bytes of working arrays, which do not grow with the search."""
 CYCLES_TIME, CYCLES_BYTES = 1.7, 30
@@ -212,7 +212,7 @@ class Forecast:
         """Scale the `seconds` and the memory used so far to the extrapolated size; None without a small search."""
         engine, series = progress.engine, self._series
         costs, max_sends = COSTS[engine], series.max_sends
-        if not self._problem.calls.loaded.built_in:
+        if self._problem.calls.repeats_all_calls:
             costs = costs._replace(steps_per_call=costs.steps_per_call * USER_CALL_FACTOR)
         done = measure_progress(progress, self._problem.calls)
 

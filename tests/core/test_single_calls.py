@@ -209,13 +209,21 @@ def test_a_late_mutable_value_is_copied_even_if_another_process_has_made_it(tmp_
 @pytest.mark.parametrize(
     ("body", "says"),
     [
+        ("(x for x in S) if late else 0", "state.0. is a generator"),
         ("1 // (not late)", r"raised ZeroDivisionError.*line 9\)"),
         ("[(x for x in S)] if late else 0", "cannot be copied"),
     ],
 )
 def test_a_late_error_has_its_usual_message(body: str, says: str, tmp_path: Path) -> None:
+    calls = after_early_calls(body, tmp_path)
     with pytest.raises(ModelError, match=says):
-        after_early_calls(body, tmp_path).internal(1, LATE)
+        calls.internal(1, (calls.internal(1, LATE)[0].state, False))
+
+
+@pytest.mark.parametrize("sentinel", ["object()", "Box()", "[]"])
+def test_a_global_that_enters_a_state_late_stays_that_object(sentinel: str, tmp_path: Path) -> None:
+    calls = after_early_calls("NOTHING if late else S is NOTHING", tmp_path, f"class Box: pass\nNOTHING = {sentinel}")
+    assert calls.internal(1, (calls.internal(1, LATE)[0].state, False))[0].state is True
 
 
 def test_late_output_goes_to_standard_error(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -253,6 +253,11 @@ class ModelCalls(ContractChecker):
             self._mark_counts[flags] = self._mark_counts.get(flags, 0) + count
 
     @property
+    def repeats_all_calls(self) -> bool:
+        """Whether every call is checked in full: so far, or because the model's code cannot be analysed."""
+        return self._checked_until == math.inf
+
+    @property
     def findings(self) -> str | None:
         """What the checks of the contract have learnt that later calls must be tested for, in every process.
 

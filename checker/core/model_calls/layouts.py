@@ -18,6 +18,8 @@ from ..identity import ATOMIC_TYPES, freeze, is_opaque, pinned, shape_of, slots_
 from .values import SCALAR_TYPES, is_plain
 
 MAX_LAYOUTS, MAX_OBJECTS = 500, 100
+MAX_UNROLLED = 8
+"""A container with at most so many items gets faster code for the size that it had at first."""
 TRIED_LAYOUTS = 4
 """So many recent layouts of a type are tried before a value is taken apart to find its own."""
 
@@ -48,12 +50,13 @@ class Layouts:
             if (form := layout.form(value)) is not None:
                 return layout, form
         try:
-            tree = _find_tree(value, count())
+            tree = _find_tree(value, count(), sizes := [])
         except (_NoLayout, RecursionError):
             return None
         if tree is None or (tree not in self._by_tree and len(self._by_tree) >= MAX_LAYOUTS):
             return None
-        layout = self._by_tree.get(tree) or self._by_tree.setdefault(tree, _Generator(tree, self._variables).layout)
+        if (layout := self._by_tree.get(tree)) is None:
+            layout = self._by_tree[tree] = _Generator(tree, sizes, self._variables).layout
         if (form := layout.form(value)) is None:
             return None
         self._recent[type(value)] = [layout, *recent][:TRIED_LAYOUTS]
@@ -64,7 +67,8 @@ class _NoLayout(Exception):
     pass
 
 
-def _find_tree(value: Any, objects: count[int]) -> Tree:
+def _find_tree(value: Any, objects: count[int], sizes: list[int]) -> Tree:
+    """Return the tree of a value, and add the lengths of its flat lists, dicts and sets to `sizes`."""
     kind = type(value)
     if kind in SCALAR_TYPES or id(value) in pinned or (isinstance(value, tuple | frozenset) and is_plain(value)):
         return None
@@ -73,8 +77,9 @@ def _find_tree(value: Any, objects: count[int]) -> Tree:
     is_mutable = shape is not None and shape.is_mutable
     if (is_mutable and next(objects) > MAX_OBJECTS) or kind is CellType or (shape and is_opaque(parts)):
         raise _NoLayout
-    trees = tuple([_find_tree(part, objects) for part in parts])
+    trees = tuple([_find_tree(part, objects, sizes) for part in parts])
     if not any(trees) and not (is_mutable and _has_plain_attributes(value)):
+        sizes += [len(value)] if kind in (list, dict, set) else []
         return (kind,) if is_mutable else None
     if kind is frozenset or kind is FunctionType or hasattr(kind, "__array_interface__"):
         raise _NoLayout
@@ -97,13 +102,14 @@ def _has_plain_attributes(value: Any) -> bool:
 class _Generator:
     """Writes the two functions of a layout."""
 
-    def __init__(self, tree: Tree, variables: frozenset[int]) -> None:
+    def __init__(self, tree: Tree, sizes: list[int], variables: frozenset[int]) -> None:
         self._globals: dict[str, Any] = {
             "atomic": ATOMIC_TYPES, "all_atomic": ATOMIC_TYPES.issuperset, "flatten": chain.from_iterable,
             "freeze": freeze, "new": object.__new__, "new_tuple": tuple.__new__, "referents": get_referents,
             "variables": variables, "pinned": pinned, "flat_form": _freeze_container,
         }  # fmt: skip
         self._names = (f"v{number}" for number in count())
+        self._sizes = iter(sizes)
         self._checks: list[str] = []
         self._copies: list[str] = []
         self._mutables: list[str] = []
@@ -143,12 +149,9 @@ class _Generator:
         shape = self._constant(shape_of(kind))
         self._mutables += [name] * shape_of(kind).is_mutable
         if len(tree) == 1:
-            form = f"flat_form({name}, found)"
-            items = {list: f"*{name}", dict: f"*flatten({name}.items())", set: f"frozenset({name})"}.get(kind)
-            if items is None:
-                return form, f"{shape}.build({shape}.split({name}))"
-            parts = f"referents({name})" if kind is dict else name
-            return f"(({shape}, {items}) if all_atomic(map(type, {parts})) else {form})", f"{name}.copy()"
+            if kind not in (list, dict, set):
+                return f"flat_form({name}, found)", f"{shape}.build({shape}.split({name}))"
+            return self._visit_flat(kind, shape, name), f"{name}.copy()"
         if (attributes := tree[1]) is not None:
             self._checks.append(f"if (*{name}.__dict__,) != {attributes!r}: return None")
             forms, copies = self._visit_parts(tree[2], "(" + "".join(f"{name}.{key}, " for key in attributes) + ")")
@@ -156,7 +159,7 @@ class _Generator:
             self._copies += [f"{''.join(f'{name}_new.{key}, ' for key in attributes)}= {copies}"] * bool(attributes)
             return f"({shape}, {chr(0).join(attributes)!r}, {forms})", f"{name}_new"
         if kind is dict:
-            forms, copies = self._visit_parts(tree[2], f"{name}.items()", in_pairs=True)
+            forms, copies = self._visit_parts(tree[2], name, is_dict=True)
             return f"({shape}, {forms})", f"{{{copies}}}"
         is_named_tuple = issubclass(kind, tuple) and not kind.__dictoffset__ and kind.__iter__ is tuple.__iter__
         forms, copies = self._visit_parts(tree[2], name if kind is list or is_named_tuple else f"{shape}.split({name})")
@@ -164,15 +167,41 @@ class _Generator:
             return f"({shape}, {forms})", f"new_tuple({self._constant(kind)}, ({copies}))"
         return f"({shape}, {forms})", f"[{copies}]" if kind is list else f"{shape}.build([{copies}])"
 
-    def _visit_parts(self, trees: tuple[Tree, ...], source: str, in_pairs: bool = False) -> tuple[str, str]:
+    def _visit_flat(self, kind: type, shape: str, name: str) -> str:
+        """Write the statements that freeze a list, dict or set of immutable items; return the variable of its form."""
+        items = {list: f"*{name}", dict: f"*flatten({name}.items())", set: f"frozenset({name})"}[kind]
+        parts = f"referents({name})" if kind is dict else name
+        general = f"({shape}, {items}) if all_atomic(map(type, {parts})) else flat_form({name}, found)"
+        size, form = next(self._sizes), f"{name}_form"
+        if kind is set or not 0 < size <= MAX_UNROLLED:
+            self._checks.append(f"{form} = {general}")
+            return form
+        names = [next(self._names) for _ in range(size * (2 if kind is dict else 1))]
+        are_atomic = " and ".join(f"type({part}) in atomic" for part in names)
+        self._checks += [
+            f"if len({name}) == {size}:",
+            f" {_unpacking(names, name, kind is dict)}",
+            f" {form} = ({shape}, {', '.join(names)}) if {are_atomic} else flat_form({name}, found)",
+            f"else: {form} = {general}",
+        ]
+        return form
+
+    def _visit_parts(self, trees: tuple[Tree, ...], source: str, is_dict: bool = False) -> tuple[str, str]:
         """Unpack `source` into new variables; return their forms and their copies, each separated by commas."""
         names = [next(self._names) for _ in trees]
-        targets = [f"({k}, {v})" for k, v in zip(names[::2], names[1::2], strict=True)] if in_pairs else names
         for lines in (self._checks, self._copies):
-            lines.append(f"[{', '.join(targets)}] = {source}")
+            lines.append(_unpacking(names, source, is_dict))
         parts = [self._visit(tree, name) for tree, name in zip(trees, names, strict=True)]
-        copies = (copy + (": " if in_pairs and index % 2 == 0 else ", ") for index, (_, copy) in enumerate(parts))
+        copies = (copy + (": " if is_dict and index % 2 == 0 else ", ") for index, (_, copy) in enumerate(parts))
         return "".join(f"{form}, " for form, _ in parts), "".join(copies)
+
+
+def _unpacking(names: list[str], source: str, is_dict: bool) -> str:
+    """Return the statement that assigns the items of `source` to `names`; for a dict, keys and values in turn."""
+    if is_dict:
+        pairs = (f"({key}, {value})" for key, value in zip(names[::2], names[1::2], strict=True))
+        return f"[{', '.join(pairs)}] = {source}.items()"
+    return f"[{', '.join(names)}] = {source}"
 
 
 def _freeze_container(container: Any, found: list[Any]) -> Hashable:

@@ -44,15 +44,19 @@ class LooseList(list[Any]):
     """A loose list. The code only iterates over it, or asks for its length."""
 
 
+_SETS = frozenset, set
+_LOOSE_TYPES = frozenset({dict, LooseList, type({}.items()), type({}.keys()), type({}.values())})
+
+
 def ordered(value: Any) -> Any:
     """Record that the order of `value` is used. If it is a function, a library is going to call it."""
     kind = type(value)
     if kind in _ordered_types:
         pass
-    elif kind is dict or kind is LooseList:
+    elif kind in _LOOSE_TYPES:
         if len(value) > 1:
             seen[0] |= OTHER_ORDER
-    elif isinstance(value, frozenset | set):
+    elif isinstance(value, _SETS):
         if len(value) > 1:
             seen[0] |= SET_ORDER if _all_atomic(map(type, value)) else SET_ORDER | ADDRESS
     elif isinstance(value, tuple | list | deque):
@@ -76,7 +80,7 @@ def ordered_dests(owner: Any) -> Any:
 
 def loose(value: Any) -> Any:
     """Record that a loose value is filled in the order of `value`."""
-    if type(value) is not dict and isinstance(value, frozenset | set) and len(value) > 1:
+    if type(value) is not dict and isinstance(value, _SETS) and len(value) > 1:
         seen[0] |= LOOSE_MADE
     return value
 
@@ -114,7 +118,7 @@ def shown(value: Any) -> Any:
 
 def merged_into(target: Any, source: Any) -> Any:
     """Record that `source` is added to `target` by `update` or `|=`, and return it."""
-    if isinstance(target, frozenset | set) or (type(target) is dict and type(source) is dict):
+    if isinstance(target, _SETS) or (type(target) is dict and type(source) is dict):
         return source
     return ordered(source)
 

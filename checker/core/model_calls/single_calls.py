@@ -107,6 +107,10 @@ class SingleCaller:
         versions = (version for function, code in codes for version in (function.__code__, code))
         self._replaced_code = {inner for version in versions for inner in nested_code(version)}
         self._held_code = 0
+        has_sentinel = any(type(value) is object for _, value in pure.variables.values())
+        self._hashable_is_safe = not has_sentinel and all(map(_hashes_all_parts, value_classes))
+        """Whether a hashable result needs no snapshot. It can still hold an iterator or a closure, but nothing can
+        change that before it is inspected as an argument."""
         self._layouts = Layouts(pure.variables)
         self._immutable: dict[int, Any] = {}
         self._copiers: dict[int, tuple[Callable[[Any], Any], Any]] = {}
@@ -171,13 +175,15 @@ class SingleCaller:
 
     def _snapshot_result(self, method: str, result: Any) -> Any:
         if method in STEP_METHODS:
+            if (type(result) is list or type(result) is tuple) and len(result) == 1 and type(result[0]) is Step:
+                result = result[0]
             if type(result) is Step:
+                if self._hashable_is_safe and not self._pure.is_mutable and _is_hashable_step(result):
+                    return result
                 return self._snapshot_step(method, result)
-            if (type(result) is list or type(result) is tuple) and len(result) == 1:
-                return (self._snapshot_step(method, result[0]),)
             return self._pure.snapshot_result(method, ordered(result), self._snapshot_step)
-        if method.endswith("_facts") and isinstance(result, Iterator):
-            return [*result]  # now, while its code is watched
+        if method.endswith("_facts"):  # a generator must run now, while its code is watched
+            return [*result] if type(result) is not frozenset and isinstance(result, Iterator) else result
         return self._pure.snapshot_result(method, result, self._snapshot_step)
 
     def _snapshot_step(self, method: str, step: Any) -> Any:
@@ -211,6 +217,19 @@ class SingleCaller:
         self._pure.is_mutable = True
         remember_form(snapshot := match[0].copy(value), match[1])
         return snapshot
+
+
+def _hashes_all_parts(cls: type) -> bool:
+    """Return whether a class is a named tuple whose hash fails if an item is a list, dict or set."""
+    return issubclass(cls, tuple) and cls.__hash__ is tuple.__hash__ and not cls.__dictoffset__
+
+
+def _is_hashable_step(step: Step) -> bool:
+    try:
+        hash(step)
+    except TypeError:
+        return False
+    return type(step[1]) is tuple and type(step[2]) is tuple
 
 
 _new_tuple = tuple.__new__

@@ -70,7 +70,11 @@ class PureModel:
         """Do the work of `call`. Without `inspects`, a model whose values were immutable so far is taken on trust."""
         if self.is_mutable:
             inspects = True
-            arguments = (copy_each(*arguments),) if method == "joint" else copy_each(arguments)
+            try:
+                arguments = (copy_each(*arguments),) if method == "joint" else copy_each(arguments)
+            except CannotCopy:
+                defect = next(filter(None, map(find_defect, arguments, ("state", "packet"))), "a part cannot be copied")
+                raise ModelError(f"{type(self.model).__name__} has returned a value in which {defect}") from None
         result = getattr(self.model, method)(*arguments)
         result = self.snapshot_result(method, result, self.snapshot_step if inspects else _normalise_step)
         if self._held:
