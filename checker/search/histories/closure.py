@@ -39,6 +39,8 @@ BATCH_SIZE = 1 << 14
 BATCHES_AHEAD = 16
 """The number of batches that the workers may be ahead. It evens out their sizes."""
 
+INDEX_CHUNK = 4096
+"""The number of local states that are indexed between two looks at the time limit and Ctrl-C."""
 FRONTIER_CHUNK = 1 << 16
 """The number of frontiers for which capacity is reserved at a time."""
 
@@ -122,7 +124,7 @@ class Closure:
         return PendingRanges(locals_, packets, events)
 
     def _add_to_index(self, new: PendingRanges) -> None:
-        """Add the new events, local states and packets to the index."""
+        """Add the new events, local states and packets to the index. A stop leaves it unfinished."""
         space = self.space
         locals_, packets, events = new
         self._grow_index()
@@ -135,10 +137,14 @@ class Closure:
             reserve(index.cells, max(len(index.cells.item) // 2, 4 * len(index.frontiers.owner)))
             extra = min(locals_[1] - begin, FRONTIER_CHUNK)
             index = self.index = index._replace(frontiers=reserve_hashed(index.frontiers, extra))
-            begin = index_locals(
-                index, begin, locals_[1], int(index.frontiers.size[0]) + extra, space.pasts, space.sends, space.locals,
-                self.symmetry,
-            )  # fmt: skip
+            max_frontiers, end = int(index.frontiers.size[0]) + extra, begin
+            while begin == end < locals_[1]:  # until the kernel needs more capacity
+                if self.watch.is_interrupted():
+                    return
+                end = min(begin + INDEX_CHUNK, locals_[1])
+                begin = index_locals(
+                    index, begin, end, max_frontiers, space.pasts, space.sends, space.locals, self.symmetry
+                )
             if begin == locals_[1]:
                 break
         self._late = int(index_packets(self.index, *packets, events[0], space.pasts, space.sends, space.packets))
@@ -163,7 +169,10 @@ class Closure:
         known = space.sends.number[space.pasts.newest[space.locals.past[begin:end]]].sum(axis=1)
         senders = own[(known < space.bounds.sends) & (space.locals.sent[begin:end] < space.per_process)]
         first, *rest = np.array_split(senders, 1 + len(senders) * space.system.width // 10_000)  # to report progress
-        if not space.call_sends(first, self.watch.is_interrupted, partial(self._add_to_index, new)):
+        if (
+            not space.call_sends(first, self.watch.is_interrupted, partial(self._add_to_index, new))
+            or self.watch.reason
+        ):
             return None
         if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in rest):
             return None
