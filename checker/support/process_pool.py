@@ -86,7 +86,6 @@ class ProcessPool:
         self._lock = threading.Lock()
         self._has_tasks, self._main_waits = threading.Condition(self._lock), threading.Condition(self._lock)
         self._is_waiting = False
-        self._running = 0
         self._memory, self._measured_at = 0, 0.0
 
     def fork(self, count: int, prepare: Callable[[], Handler]) -> None:
@@ -174,10 +173,7 @@ class ProcessPool:
                 if self.is_stopped:
                     return
                 task = self._queue.popleft()
-                self._running += 1
             task.reply = worker.exchange(task.request)
-            with self._lock:
-                self._running -= 1
             task.done.set()
 
     def submit(self, tasks: Sequence[Task], is_urgent: bool) -> None:
@@ -197,11 +193,6 @@ class ProcessPool:
             return task.done.wait(seconds)
         finally:
             self._is_waiting = False
-
-    @property
-    def busy_workers(self) -> int:
-        """The number of workers that have a task, or are about to get one."""
-        return min(self._running + len(self._queue), len(self._workers))
 
     def memory(self) -> int:
         """Return the bytes of memory that the workers use, as measured a moment ago."""

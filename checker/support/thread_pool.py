@@ -55,14 +55,10 @@ class _Schedule:
 
 
 class ThreadPool:
-    """Up to `count` threads, the calling one included. They start when first needed, and live until `close`.
+    """Up to `count` threads, the calling one included. They start when first needed, and live until `close`."""
 
-    `busy` returns how many of the `count` processors are taken by something else at the moment.
-    """
-
-    def __init__(self, count: int, busy: Callable[[], int] = int) -> None:
+    def __init__(self, count: int) -> None:
         self.count = count
-        self._busy = busy
         self._executor: ThreadPoolExecutor | None = None
 
     def run(self, phases: Sequence[Phase], threads: int, meanwhile: Callable[[], object] = int) -> None:
@@ -74,7 +70,7 @@ class ThreadPool:
         helpers: list[Future[None]] = []
         try:
             try:
-                for _ in range(min(threads, self.count - self._busy()) - 1):
+                for _ in range(min(threads, self.count) - 1):
                     helpers.append(self._start().submit(schedule.work))
             except RuntimeError:  # the system allows no more threads
                 self.close()

@@ -26,8 +26,9 @@ PART_SIZE = 4096
 MIN_PARALLEL_STATES = 256
 """With fewer states than this, a second thread costs more than it saves."""
 BLOCKS_PER_LEVEL = 8
-"""Blocks grow with their level, to keep all threads busy, up to these numbers of states and possible successors."""
+"""A level with more blocks than this is *large*. Its blocks grow with it, to keep all threads busy."""
 MAX_BLOCK_SIZE, MAX_BLOCK_SUCCESSORS = 1 << 16, 1 << 22
+"""The most states in a block, and the most successors that they could have."""
 PADDING = 128
 """The bytes between arrays that different threads write, which keep them out of one cache line."""
 
@@ -80,12 +81,18 @@ class BlockSearch(Search):
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self.workers = (self.new_buffers(1),)
-        self.threads = ThreadPool(self.watch.limits.worker_count, self.space.caller.busy_workers)
-        self.space.caller.before_fork = self.threads.close
+        self.threads = ThreadPool(self.watch.limits.worker_count)
+        self._is_parallel = False
         self.buffers = BlockBuffers(self, 2, 32)
+
+    def is_large(self, level: int) -> bool:
+        """Return whether a level with this many states is large. Python checks global properties in small blocks."""
+        return level > BLOCKS_PER_LEVEL * self.block and not self.monitor.global_monitor.items
 
     def block_size(self, stored: int, level: int = 0) -> int:
         """Return how many states of a level with `level` states to expand at once."""
+        if not self.is_large(level):
+            return super().block_size(stored)
         size = min(level // BLOCKS_PER_LEVEL, MAX_BLOCK_SIZE, MAX_BLOCK_SUCCESSORS // self.max_successors)
         if self.watch.limits.states is not None:
             size = min(size, (self.watch.limits.states - stored) // self.max_successors)
@@ -97,35 +104,35 @@ class BlockSearch(Search):
         rows, old = -(-len(numbers) // count), self.buffers
         if old.count < count or old.rows < rows or old.fanout < self.max_successors or old.width != len(self.initial):
             self.buffers = BlockBuffers(self, max(count, old.count), min(2 * rows, PART_SIZE))
+        self.space.caller.before_fork = self.threads.close
         self.buffers.clear(sum(self.violations))
         parts, cuts = self.buffers.parts[:count], [len(numbers) * part // count for part in range(count + 1)]
         tasks = [partial(self.expand_part, even, odd, numbers[cuts[i] : cuts[i + 1]], i) for i in range(count)]
-        self.run_phases([tasks], len(numbers))
+        self._is_parallel = len(numbers) >= MIN_PARALLEL_STATES
+        self.threads.run([tasks], count if self._is_parallel else 1)
         return parts
 
     def expand_part(self, even: Array, odd: Array, numbers: Array, part: int) -> None:
         """Expand states into the buffers of one part. This runs on any thread."""
         expand_states(even, odd, numbers, 0, len(numbers), *self.kernel_arguments(self.buffers.parts[part]))
 
-    def run_phases(self, phases: Sequence[Phase], states: int, meanwhile: Callable[[], object] = int) -> None:
-        """Run the tasks of a block with `states` states; see `ThreadPool.run`."""
-        threads = 1 + max(map(len, phases)) - (meanwhile is int)
-        self.threads.run(phases, threads if states >= MIN_PARALLEL_STATES else 1, meanwhile)
+    def store_and_compute(
+        self, phases: Sequence[Phase], compute: Callable[[], bool], lists: list[MissingSteps]
+    ) -> bool:
+        """Run the `phases` that store the block's successors, which may not read the state space.
 
-    def store_and_complete(self, parts: list[ThreadBuffers], phases: Sequence[Phase], states: int) -> bool:
-        """Run the `phases` that store a block's successors, and meanwhile compute its missing local steps.
-
-        Returns False if interrupted. The phases may not read the state space.
+        Meanwhile call `compute`, which computes the missing steps in `lists`, and return its result.
         """
-        lists = [part.missing for part in parts if part.missing.row_count[0]]
-        if len(parts) > 2 and len(lists) > 1:
-            lists = [concatenate_missing(lists)]
-        if not lists or any(missing.length[0] for missing in lists):  # longer state vectors replace the stores
-            self.run_phases(phases, states)
-            return all(map(self.compute_missing, lists))
-        done: list[bool] = []
-        self.run_phases(phases, states, lambda: done.extend(map(self.compute_missing, lists)))
-        return all(done)
+        threads, results = max(map(len, phases)) + bool(lists) if self._is_parallel else 1, []
+        if any(missing.length[0] for missing in lists):  # longer state vectors will replace the stores
+            self.threads.run(phases, threads)
+            return compute()
+        self.threads.run(phases, threads, lambda: results.append(compute()))
+        return results[0]
+
+    def compute_all(self, lists: list[MissingSteps]) -> bool:
+        """Compute the missing steps of a block's parts; return False if interrupted."""
+        return all(map(self.compute_missing, [concatenate_missing(lists)] if len(lists) > 2 else lists))
 
 
 def list_waiting(parts: list[ThreadBuffers]) -> Array:

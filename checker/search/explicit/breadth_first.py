@@ -7,14 +7,15 @@ the parent and the action, to rebuild counterexamples. With signals, buffers or 
 One bit of a state's hash assigns it to one of two halves of its level. The threads expand a block of states (`blocks`),
 and insert its successors into the halves (`visited`) while the main thread computes the local steps that were missing.
 
-`CallPrefetcher` lets the workers call the model for later states of the level meanwhile. Local steps are still
-added block by block, so the states, their order and the counterexamples stay the same.
+A state with missing steps waits. In a small level it is expanded again at once. In a large one, the worker processes
+call the model for it while the threads expand the next block, and it joins the block after that.
 
 A *local step* is one process's reaction to a send or a packet. An *action* is the number of a transition.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import closing
 from functools import partial
@@ -23,55 +24,12 @@ import numpy as np
 
 from precede.checker.core.result import Schedule
 from precede.checker.support.thread_pool import Phase
-from .blocks import BLOCKS_PER_LEVEL, BlockBuffers, BlockSearch, list_waiting
-from .call_batches import list_new_receives_in_level
-from .enabled_actions import RENDEZVOUS
-from .search import CycleFinder, Search, ViolationSite
-from .tables import Array, StateStore, reserve_map
+from .blocks import BlockBuffers, BlockSearch, concatenate_missing, list_waiting
+from .enabled_actions import MissingSteps
+from .parallel_calls import CallBatch
+from .search import CycleFinder, ThreadBuffers, ViolationSite
+from .tables import Array, StateStore
 from .visited import claim_slots, half_of, reserve_index, reserve_rows, store_claimed, widen_rows
-
-PREFETCH_BATCH_SIZE = 2500
-"""The most model calls in one batch. No state can be expanded during a level's first batch, so it must be small."""
-
-
-def should_prefetch_calls(search: Search, rows: int) -> bool:
-    """Return whether to prefetch the model calls for a level with `rows` states.
-
-    A program gets no workers. A rendezvous receives packets that are in no state vector, and could so
-    read a result that is still being computed.
-    """
-    space = search.space
-    return rows > search.block and not space.calls.program and space.system.channel != RENDEZVOUS
-
-
-class CallPrefetcher:
-    """Scans the states `numbers` of a level once, and calls the model for the receipts that they will need."""
-
-    def __init__(self, search: Search, level: list[StateStore], numbers: Array) -> None:
-        self._search = search
-        self._level = level
-        self._numbers = numbers
-        self._ready = 0
-
-    def fetch_next_batch(self, expand: Callable[[int], bool]) -> bool:
-        """Make the next batch of calls, and meanwhile call `expand` with the number of states whose calls are done.
-
-        Returns False if `expand` does, or if the search was interrupted.
-        """
-        space = self._search.space
-        even, odd = (half.row for half in self._level)
-        new_calls = np.zeros((PREFETCH_BATCH_SIZE + even.shape[1], 2), np.int32)
-        space.receive_cache = reserve_map(space.receive_cache, len(new_calls))
-        found, read = list_new_receives_in_level(
-            even, odd, self._numbers[self._ready :], space.system.head, space.locals, space.packets,
-            space.receive_cache, new_calls,
-        )  # fmt: skip
-        del even, odd  # `expand` may replace them by longer state vectors
-        goes_on: list[bool] = []
-        stop = self._search.watch.is_interrupted
-        is_done = space.call_receives_by_copy(new_calls[:found], stop, lambda: goes_on.append(expand(self._ready)))
-        self._ready += read
-        return is_done and all(goes_on)
 
 
 class Insertion:
@@ -150,8 +108,6 @@ class BreadthFirstSearch(BlockSearch):
                 if self.is_decided:
                     return
                 numbers = self._frontier()
-                if len(numbers) > BLOCKS_PER_LEVEL * self.block:
-                    numbers.sort(kind="stable")  # states that were found together need the same table entries
                 ends = [int(half.size[0]) for half in self.level]
                 finished = False
                 try:
@@ -198,37 +154,61 @@ class BreadthFirstSearch(BlockSearch):
             self.next_level = [self._allocate_half(len(numbers)) for _ in self.level]
         else:
             self.next_level = self.level
-        self._position, self._states_before = 0, self.states if self.space.graded else 0
-        if not should_prefetch_calls(self, len(numbers)):
-            return self._expand_until(numbers, len(numbers))
-        prefetcher = CallPrefetcher(self, self.level, numbers)
-        while self._position < len(numbers):
-            if not prefetcher.fetch_next_batch(lambda ready: self._expand_until(numbers, ready)):
+        self._states_before = self.states if self.space.graded else 0
+        if self.is_large(len(numbers)):
+            numbers.sort(kind="stable")  # states that were found together need the same table entries
+            return self._expand_large_level(numbers)
+        while len(block := numbers[: self.block_size(self.states)]):
+            if not self._expand_block(block):
+                return False
+            if self.monitor.global_monitor.items:
+                self._check_block(block)
+            numbers = numbers[len(block) :]
+            if self._must_stop(len(numbers)):
                 return False
         return True
+
+    def _expand_large_level(self, numbers: Array) -> bool:
+        """Like `_expand_level`, but compute the missing steps of each block while the next is stored."""
+        level, waiting = len(numbers), numbers[:0]
+        requests: deque[tuple[MissingSteps, tuple[CallBatch, CallBatch]]] = deque()
+
+        def complete_oldest() -> bool:
+            nonlocal waiting
+            missing, batches = requests.popleft()
+            waiting = np.concatenate([waiting, missing.rows])
+            return self.space.finish_calls(batches, self.watch.is_interrupted) and self.compute_missing(missing)
+
+        def request(parts: list[ThreadBuffers]) -> bool:
+            missing, has_older = concatenate_missing([part.missing for part in parts]), bool(requests)
+            if len(missing.rows):
+                requests.append((missing, self.space.begin_calls(missing)))
+            return not has_older or complete_oldest()
+
+        while len(numbers) or len(waiting) or requests:
+            size = self.block_size(self.states, level)
+            fresh = max(0, size - len(waiting))
+            block = np.concatenate([waiting[:size], numbers[:fresh]])
+            waiting, numbers = waiting[size:], numbers[fresh:]
+            parts = self.expand_parts(self.level[0].row, self.level[1].row, block)
+            if not self._store_block(parts, partial(request, parts), [missing for missing, _ in requests]):
+                return False
+            if self._must_stop(len(numbers) + len(waiting)):
+                if requests:  # until then, the cache of calls would show them as refused
+                    complete_oldest()
+                return False
+        return True
+
+    def _must_stop(self, left: int) -> bool:
+        """Report progress, with `left` states of the level not yet expanded; return whether the search is over."""
+        frontier = left + self.states - self._states_before
+        return self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.is_decided
 
     def _allocate_half(self, rows: int) -> StateStore:
         """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
         previous_size = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
         estimate = int(rows * min(rows / previous_size, 3)) // 2
         return self.new_store(estimate * 3 // 4, spare=estimate + min(rows, self.block_size(0, rows)) * 8)
-
-    def _expand_until(self, numbers: Array, limit: int) -> bool:
-        """Expand the next blocks of the level that lie within `numbers[:limit]`; return False if stopped."""
-        while self._position < (end := self._block_end(len(numbers))) <= limit:
-            block = numbers[self._position : end]
-            if not self._expand_block(block):
-                return False
-            if self.monitor.global_monitor.items:
-                self._check_block(block)
-            self._position = end
-            frontier = len(numbers) - end + self.states - self._states_before
-            if self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.is_decided:
-                return False
-        return True
-
-    def _block_end(self, level: int) -> int:
-        return min(self._position + self.block_size(self.states, level), level)
 
     def _check_block(self, numbers: Array) -> None:
         """Check the global properties on these states of the level."""
@@ -248,18 +228,22 @@ class BreadthFirstSearch(BlockSearch):
         """Expand the states with these numbers into the next level; return False if interrupted."""
         while len(numbers):
             parts = self.expand_parts(self.level[0].row, self.level[1].row, numbers)
-            for part in parts:
-                self.collect_violations(part.found, lambda _: self.depth)
-            shards = -(-min(self.threads.count, len(parts)) // 2)
-            insertion = Insertion(self.next_level, self.buffers, len(parts), shards)
-            self.transitions += insertion.successors
-            try:
-                if not self.store_and_complete(parts, insertion.list_phases(), len(numbers)):
-                    return False
-            finally:
-                self.states = self._states_before + count_states(self.next_level)
+            lists = [part.missing for part in parts if part.missing.row_count[0]]
+            if not self._store_block(parts, partial(self.compute_all, lists), lists):
+                return False
             numbers = list_waiting(parts)
         return True
+
+    def _store_block(self, parts: list[ThreadBuffers], compute: Callable[[], bool], lists: list[MissingSteps]) -> bool:
+        """Add the successors and violations in `parts` to the search; the rest is as in `store_and_compute`."""
+        for part in parts:
+            self.collect_violations(part.found, lambda _: self.depth)
+        insertion = Insertion(self.next_level, self.buffers, len(parts), -(-min(self.threads.count, len(parts)) // 2))
+        self.transitions += insertion.successors
+        try:
+            return self.store_and_compute(insertion.list_phases(), compute, lists)
+        finally:
+            self.states = self._states_before + count_states(self.next_level)
 
     def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, and the state vectors before and after its last event."""

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from precede.checker.support.native.kernels import inlined, kernel, prefetch
+from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import is_deliverable, is_delivered
 from .local_steps import RECEIVING, REQUESTED, SENDING, UNKNOWN, WAITS, WAITS_NEEDLESSLY, is_addressed
 from .tables import CRASHED_ID, find_slot, pair_key
@@ -144,38 +144,6 @@ def list_new_receives(pairs, count, locals, packets, answered, wanted):
             wanted[found, 1] = copy
             found += 1
     return found
-
-
-@kernel
-def list_new_receives_in_level(even, odd, numbers, head, locals, packets, answered, wanted):
-    """Like `list_new_receives`, for all packets in transit in these states of a level (see `expand_states`).
-
-    Stops before `wanted` can overflow. Returns how many calls it listed, and how many states it read.
-    """
-    found = 0
-    for read in range(len(numbers)):
-        soon = numbers[min(read + 6, len(numbers) - 1)]
-        for local in even[soon >> 1, :head] if soon & 1 == 0 else odd[soon >> 1, :head]:
-            prefetch(locals.model, local)
-        number = numbers[read]
-        row = even[number >> 1] if number & 1 == 0 else odd[number >> 1]
-        if found + len(row) > len(wanted):
-            return found, read
-        for index in range(head, len(row)):
-            packet = row[index]
-            if packet == 0:
-                break
-            model = locals.model[row[packets.to[packet]]]
-            key = pair_key(model, packets.copy[packet])
-            place = find_slot(answered.keys, key)
-            if answered.keys[place] == np.uint64(0) and model != CRASHED_ID:
-                answered.keys[place] = key
-                answered.values[place] = WAITS
-                answered.size[0] += 1
-                wanted[found, 0] = model
-                wanted[found, 1] = packets.copy[packet]
-                found += 1
-    return found, len(numbers)
 
 
 @kernel

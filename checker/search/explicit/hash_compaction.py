@@ -212,8 +212,9 @@ class HashCompactionSearch(BlockSearch):
             self.transitions += sum(map(self._count_transitions, parts))
             added: list[tuple[int, int]] = []
             tasks = [partial(self._insert_half, half, parts, added) for half in (0, 1)]
+            lists = [part.missing for part in parts if part.missing.row_count[0]]
             try:
-                if not self.store_and_complete(parts, [tasks], len(numbers)):
+                if not self.store_and_compute([tasks], partial(self.compute_all, lists), lists):
                     return False
             finally:
                 self.stored += sum(stored for stored, _ in added)

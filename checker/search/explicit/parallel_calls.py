@@ -118,10 +118,6 @@ class ParallelCaller:
         self._setting: tuple[Any, ...] = ()
         self._variables: Snapshot | None = None
 
-    def busy_workers(self) -> int:
-        """Return the number of workers that are making calls now. Each takes a processor from the search's threads."""
-        return self._pool.busy_workers if self._pool else 0
-
     def begin(self, kind: int, requests: Array) -> CallBatch:
         """Return a batch for `finish`. Workers, if there are any, begin its calls; they have no effect until then."""
         batch = CallBatch(kind, requests)

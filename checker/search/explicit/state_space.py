@@ -206,15 +206,6 @@ class StateSpace(Storage):
         self.receive_cache = reserve_map(self.receive_cache, len(pairs))
         return wanted[: list_new_receives(pairs, len(pairs), self.locals, self.packets, self.receive_cache, wanted)]
 
-    def call_receives_by_copy(self, wanted: Array, interrupted: Interrupted, meanwhile: Meanwhile) -> bool:
-        """Like `call_receives`, for (model state, copy) pairs that are marked as requested in the cache.
-
-        `meanwhile` runs concurrently with the calls, or before them.
-        """
-        batch = self.caller.begin(RECEIVE, wanted)
-        meanwhile()
-        return self.finish_receives(batch, interrupted)
-
     def finish_receives(self, batch: CallBatch, interrupted: Interrupted) -> bool:
         """Cache the results of a batch of receipts; return False if interrupted."""
         states, copies, wanted = self.model.states, self.model.copies, batch.requests
@@ -226,19 +217,34 @@ class StateSpace(Storage):
         return True
 
     def call_sends(self, senders: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing) -> bool:
-        """Like `call_receives_by_copy`, for the sends of distinct local states."""
+        """Like `call_receives`, for the sends of local states. `meanwhile` runs along with the calls, or before."""
+        batch = self._begin_sends(senders)
+        meanwhile()
+        return self._finish_sends(batch, interrupted)
+
+    def _begin_sends(self, senders: Array) -> CallBatch:
         wanted = np.zeros((len(senders) * self.choices.shape[1], 4), np.int32)
         self.send_cache = reserve_map(self.send_cache, len(wanted))
         found = list_new_sends(senders, len(senders), self.locals, self.pasts, self.choices, self.send_cache, wanted)
-        states, wanted = self.model.states, wanted[:found]
+        return self.caller.begin(SEND, wanted[:found])
+
+    def _finish_sends(self, batch: CallBatch, interrupted: Interrupted) -> bool:
+        states, wanted = self.model.states, batch.requests
         self._prefetch(lambda: [(states[s], self._build_message(*m)) for s, *m in wanted.tolist()], interrupted)
-        batch = self.caller.begin(SEND, wanted)
-        meanwhile()
         values = self.caller.finish(batch, interrupted)
         if values is None or not self._flush(interrupted):
             return False
         call_batches.cache_send_results(self.send_cache, wanted, np.array(values, np.int32), self.choices)
         return True
+
+    def begin_calls(self, missing: MissingSteps) -> tuple[CallBatch, CallBatch]:
+        """Let the workers begin the receipts and sends for `missing`. Call `finish_calls` before `compute_missing`."""
+        receipts = self.begin_receives(missing.pairs[: missing.pair_count[0]])
+        return receipts, self._begin_sends(np.unique(missing.locals[: missing.local_count[0]]))
+
+    def finish_calls(self, batches: tuple[CallBatch, CallBatch], interrupted: Interrupted) -> bool:
+        """Cache the results of `begin_calls`, in the order in which it was called; return False if interrupted."""
+        return self.finish_receives(batches[0], interrupted) and self._finish_sends(batches[1], interrupted)
 
     def _flush(self, interrupted: Interrupted = bool) -> bool:
         """Bring the tables of results up to date, with the facts of new values; return False if interrupted."""
