@@ -29,7 +29,7 @@ from .enabled_actions import MissingSteps
 from .parallel_calls import CallBatch
 from .search import CycleFinder, ThreadBuffers, ViolationSite
 from .tables import Array, StateStore
-from .visited import claim_slots, half_of, reserve_index, reserve_rows, store_claimed, widen_rows
+from .visited import StoreRecycler, claim_slots, half_of, reserve_index, reserve_rows, store_claimed, widen_rows
 
 
 class Insertion:
@@ -96,9 +96,13 @@ class BreadthFirstSearch(BlockSearch):
             pass
 
     def levels(self) -> Generator[list[Array], None, None]:
-        """Yield the state vectors of each level, in two halves, until the search ends or is stopped."""
+        """Yield the state vectors of each level, in two halves, until the search ends or is stopped.
+
+        Later levels overwrite the arrays.
+        """
         self.parents: list[list[tuple[Array, Array]]] = []
         self.begin = [0, 0]
+        self._recyclers = StoreRecycler(), StoreRecycler()
         self.level = [self.new_store(0), self.new_store(0)]
         self.level[self.initial_half()] = self.new_initial_store()
         with closing(self.threads):
@@ -118,6 +122,8 @@ class BreadthFirstSearch(BlockSearch):
                 if not finished:
                     return
                 if self.space.graded:
+                    for recycler, half in zip(self._recyclers, self.level, strict=True):
+                        recycler.release(row=half.row)
                     self.level = self.next_level
                 else:
                     self.begin = ends
@@ -136,7 +142,7 @@ class BreadthFirstSearch(BlockSearch):
         return np.concatenate([2 * own + half for half, own in enumerate(indices)])
 
     def _archive_parents(self) -> None:
-        """In a graded search, move the level's parents and actions to `parents`, and free its hash table."""
+        """In a graded search, move the level's parents and actions to `parents`, and release its hash table."""
         if not self.space.graded:
             return
         nothing = np.zeros(0, np.int32)
@@ -144,14 +150,14 @@ class BreadthFirstSearch(BlockSearch):
         for number, half in enumerate(self.level):
             size = int(half.size[0])
             parents.append((half.parent[:size].copy(), half.action[:size].copy()))
-            half.row.resize((size, half.row.shape[1]), refcheck=False)
+            self._recyclers[number].release(parent=half.parent, action=half.action, table=half.table)
             self.level[number] = half._replace(parent=nothing, action=nothing, table=np.zeros(0, np.uint64))
         self.parents.append(parents)
 
     def _expand_level(self, numbers: Array) -> bool:
         """Fill the next level; return False if the search was stopped."""
         if self.space.graded:
-            self.next_level = [self._allocate_half(len(numbers)) for _ in self.level]
+            self.next_level = [self._allocate_half(len(numbers), recycler) for recycler in self._recyclers]
         else:
             self.next_level = self.level
         self._states_before = self.states if self.space.graded else 0
@@ -204,11 +210,12 @@ class BreadthFirstSearch(BlockSearch):
         frontier = left + self.states - self._states_before
         return self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.is_decided
 
-    def _allocate_half(self, rows: int) -> StateStore:
+    def _allocate_half(self, rows: int, recycler: StoreRecycler) -> StateStore:
         """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
         previous_size = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
         estimate = int(rows * min(rows / previous_size, 3)) // 2
-        return self.new_store(estimate * 3 // 4, spare=estimate + min(rows, self.block_size(0, rows)) * 8)
+        spare = estimate // 4 + min(rows, self.block_size(0, rows)) * 4
+        return recycler.new_store(estimate * 3 // 4, spare, len(self.initial))
 
     def _check_block(self, numbers: Array) -> None:
         """Check the global properties on these states of the level."""

@@ -219,11 +219,11 @@ class Search:
             worker.successors.size[0] = 0
         self.workers = tuple(self.new_buffers(1) for _ in self.workers)
 
-    def new_store(self, expected: int, spare: int = 0) -> StateStore:
-        """Return an empty store for `expected` states, plus `spare` entries that take no memory until written."""
-        parents, actions = np.zeros(expected + spare, np.int32), np.zeros(expected + spare, np.int32)
-        rows = np.zeros((expected + spare, len(self.initial)), np.int32)
-        return StateStore(rows, parents, actions, new_index(expected), np.zeros(1, np.int64))
+    def new_store(self, capacity: int) -> StateStore:
+        """Return an empty store for `capacity` states."""
+        parents, actions = np.zeros(capacity, np.int32), np.zeros(capacity, np.int32)
+        rows = np.zeros((capacity, len(self.initial)), np.int32)
+        return StateStore(rows, parents, actions, new_index(capacity), np.zeros(1, np.int64))
 
     def new_initial_store(self) -> StateStore:
         """Return a store that holds the initial state."""

@@ -13,6 +13,8 @@ order, as a single thread would.
 
 from __future__ import annotations
 
+from typing import Any
+
 import numpy as np
 
 from precede.checker.support.native.kernels import flat, kernel, prefetch
@@ -30,9 +32,45 @@ QUADRUPLE_BELOW = 1 << 28
 """Stores with fewer bytes than this grow fourfold, and others twofold. The spare part takes no memory."""
 
 
+def count_slots(capacity: int) -> int:
+    """Return the length of a hash index for `capacity` states."""
+    return 64 + int(capacity / MAX_LOAD)
+
+
 def new_index(capacity: int) -> Array:
     """Return an empty hash index for `capacity` states."""
-    return np.zeros(64 + int(capacity / MAX_LOAD), np.uint64)
+    return np.zeros(count_slots(capacity), np.uint64)
+
+
+class StoreRecycler:
+    """Builds the stores of successive levels from the arrays of earlier ones.
+
+    Having the system clear a new page takes longer than filling it with states.
+    """
+
+    def __init__(self) -> None:
+        self._unused: dict[str, Array] = {}
+
+    def release(self, **columns: Array) -> None:
+        """Take back these arrays of a store, by field name. They will be overwritten."""
+        for name, array in columns.items():
+            self._unused[name] = (array if array.base is None else array.base).reshape(-1)
+
+    def new_store(self, expected: int, spare: int, width: int) -> StateStore:
+        """Return an empty store for `expected` state vectors of this width, with `spare` more entries."""
+        capacity, slots = expected + spare, count_slots(expected)
+        rows = self._take("row", capacity * width, np.int32)
+        parents, actions = self._take("parent", capacity, np.int32), self._take("action", capacity, np.int32)
+        capacity = min(len(rows) // width, len(parents), len(actions))
+        table = self._take("table", slots, np.uint64)[:slots]
+        table[:] = 0
+        rows = rows[: capacity * width].reshape(capacity, width)
+        return StateStore(rows, parents[:capacity], actions[:capacity], table, np.zeros(1, np.int64))
+
+    def _take(self, name: str, length: int, dtype: Any) -> Array:
+        if len(array := self._unused.pop(name, np.zeros(0, dtype))) >= length:
+            return array
+        return np.empty(length * (4 if length * array.itemsize < QUADRUPLE_BELOW // 4 else 1), dtype)
 
 
 def reserve_index(rows: StateStore, successors: int) -> StateStore:
