@@ -45,6 +45,12 @@ def views(values, a, b):
     return total, values.shape[0]
 
 
+def copies(values, a, b):
+    start, length = a % 4, b % 5
+    values[2 : 2 + length] = values[start : start + length]
+    return values[2]
+
+
 def conditions(values, a, b):
     chosen = (a and b) or values[0]
     is_between = -3 < a <= b != 4
@@ -54,7 +60,7 @@ def conditions(values, a, b):
     return chosen, is_between, not a or b > 2, min(a, b, 3), max(a, b), abs(a), fraction * 2
 
 
-@pytest.mark.parametrize("function", [loops, views, conditions])
+@pytest.mark.parametrize("function", [loops, views, copies, conditions])
 def test_a_kernel_computes_what_python_does(function) -> None:
     compiled = kernels.kernel(function)
     for a, b in product(range(-9, 20), repeat=2):

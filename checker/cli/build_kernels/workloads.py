@@ -67,7 +67,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield exercise_symmetry_sampling
     yield exercise_spark_tasks
     yield exercise_digest_hash
-    yield partial(run_command, "check null --sends 4 --engine states")  # only large levels make early calls
+    yield partial(run_command, "check null --sends 4 --engine states")  # with large levels
 
 
 def run_workloads(after: Callable[[int], None]) -> None:
