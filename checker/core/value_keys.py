@@ -171,9 +171,10 @@ class KeyCodec:
             return thaw(entry)
         if entry is _ALIAS:
             return mutables[tree[1]]
-        value = entry.build([
+        parts = [
             self._build_value(p, mutables) if type(p) is tuple and p and type(p[0]) is complex else p for p in tree[1:]
-        ])  # fmt: skip
+        ]
+        value = tuple.__new__(entry.kind, parts) if entry.kind in self._tuple_tags else entry.build(parts)
         if entry.is_mutable:
             mutables.append(value)
         return value
@@ -195,7 +196,7 @@ class KeyCodec:
 
 def _is_record(shape: Shape) -> bool:
     """Return whether the values of a subclass of tuple are just their items, and iterate like a tuple."""
-    return not shape.may_change and shape.kind.__iter__ is tuple.__iter__  # type: ignore[attr-defined]
+    return not shape.kind.__dictoffset__ and shape.kind.__iter__ is tuple.__iter__  # type: ignore[attr-defined]
 
 
 def _is_tagged(tree: Any) -> bool:

@@ -28,6 +28,7 @@ Handler = Callable[[bytes], bytes]
 
 PRINTED = b"printed"
 """Replaces the reply to a request during which the worker wrote to standard output or standard error."""
+PIPE_BYTES = 1 << 19
 MEMORY_INTERVAL = 0.2
 """The least number of seconds between two measurements of the workers' memory."""
 
@@ -51,6 +52,12 @@ class _Worker:
 
     def __init__(self, pid: int, writer: IO[bytes], reader: IO[bytes], child: subprocess.Popen[bytes] | None) -> None:
         self.pid, self.writer, self.reader, self.child = pid, writer, reader, child
+        if sys.platform == "linux":
+            import fcntl
+
+            with suppress(OSError):  # a message that fits is passed without waking the other process several times
+                for pipe in (writer, reader):
+                    fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
 
     def exchange(self, request: bytes) -> bytes:
         try:

@@ -8,7 +8,8 @@ process stores each block of calls in a `ResultStore` of its own, which is renum
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections import deque
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from copy import copy as shallow_copy
 from enum import StrEnum
 from itertools import count, repeat
@@ -74,11 +75,10 @@ class ValueTable(Sequence[Value]):
 
     def intern(self, value: Value) -> int:
         """Return the number of a value, adding it if it is new."""
-        key = self._encode(value)
-        number = self._numbers.get(key)
-        if number is None:
-            number = self._numbers[key] = len(self.keys)
-            self.keys.append(key)
+        key, keys = self._encode(value), self.keys
+        number = self._numbers.setdefault(key, len(keys))
+        if number == len(keys):
+            keys.append(key)
             self._values.append(value if self._keeps else _ENCODED)
         return number
 
@@ -92,6 +92,11 @@ class ValueTable(Sequence[Value]):
         self.keys += new
         self._values += [_ENCODED] * len(new)
         return numbers
+
+    def values_of(self, numbers: list[int]) -> Iterator[Value]:
+        """Return the values with these numbers; faster than reading them one by one."""
+        deque(map(self.__getitem__, set(numbers)), maxlen=0)
+        return map(self._values.__getitem__, numbers)
 
     def keys_of(self, numbers: Array) -> list[Any]:
         """Return the keys of the values with these numbers."""
@@ -165,26 +170,30 @@ class ResultStore:
             return -1
         if len(alternatives) > self.max_alternatives:
             self._update_max_alternatives(len(alternatives))
+        new, new_copied, new_delivered = self._new, self._new_copied, self._new_delivered
         first, copied, delivered = self._flushed
-        first += len(self._new) // COLUMNS
+        first += len(new) // COLUMNS
         last = alternatives[-1]
         for step in alternatives:
             state, packets, messages, depends, _ = step
             depends = self.no_dependency if depends is None else depends
             if type(step) is OptionalStep or type(messages) is AtomicDelivery:
                 self._mark_next_answer(step)
-            slices = copied + len(self._new_copied), len(packets), delivered + len(self._new_delivered), len(messages)
-            self._new.fromlist([self.states.intern(state), 0 if step is last else 1, depends, *slices])
+            new.fromlist([
+                self.states.intern(state), step is not last, depends, copied + len(new_copied), len(packets),
+                delivered + len(new_delivered), len(messages),
+            ])  # fmt: skip
             if packets:
                 if len(packets) > self.max_transmitted:
                     self.max_transmitted = len(packets)
                     self.calls.require_few_packets(packets)
-                self._new_copied.extend(map(self.copies.intern, packets))
+                new_copied.extend(map(self.copies.intern, packets))
             if messages:
                 if len(messages) > self.max_delivered:
                     self.max_delivered = len(messages)
                 for message in messages:
-                    self._new_delivered.append(self._intern_message(message))
+                    recent = self._recent_messages.get(id(message))
+                    new_delivered.append(recent[0] if recent else self._intern_message(message))
         return first
 
     def _mark_next_answer(self, step: Step) -> None:

@@ -49,8 +49,8 @@ MAX_FORKS, MAX_SPAWNS = 32, 4
 """How often the workers may start. They start again when a state has a new class or constant."""
 COMPARED_BLOCKS = 64
 """Of the blocks of spawned workers, this process repeats the first few and then one in this many."""
-MAX_WORKER_CACHE = 1 << 13
-"""The number of decoded values that a worker keeps."""
+CACHED_VALUES = 1 << 16
+"""The number of decoded values that all workers together keep."""
 
 Interrupted = Callable[[], bool]
 Meanwhile = Callable[[], None]
@@ -106,7 +106,6 @@ class ParallelCaller:
         self.before_fork: Callable[[], None] = do_nothing
         self.is_alone = space.calls.program is not None
         """Whether all further calls are made in this process. A program has processes of its own."""
-        self.shared_calls = 0
         self._pool: ProcessPool | None = None
         self._count = 1
         self._is_spawned = False
@@ -209,7 +208,6 @@ class ParallelCaller:
             return values
         results, marks, seconds = reply
         self._record_time(batch.kind, seconds, block.size)
-        self.shared_calls += block.size
         self._space.calls.add_marks(marks)
         if batch.kind == FACTS:
             return list(results.values)
@@ -266,18 +264,20 @@ class ParallelCaller:
         self._starts[spawns] += 1
         watch.replace_pool(self._pool)
         if spawns:
-            self._pool.spawn(count, _prepare_spawned, setup)
+            self._pool.spawn(count, partial(_prepare_spawned, count), setup)
         else:
-            self._pool.fork(count, partial(_prepare_worker, space))
+            self._pool.fork(count, partial(_prepare_worker, space, count))
 
     def _pickle_space(self) -> bytes | None:
         """Return what a spawned worker needs to build the state space; None if the model cannot be copied."""
         from precede.checker.core.loading.transfer import dump_with_code
+        from precede.checker.core.model_calls.single_calls import remove_patch
 
         space, calls = self._space, self._space.calls
         arguments = space.bounds, space.scenario, space.model.check_facts
         setup = calls.loaded, calls.bounds, calls.is_mutable, type(space), arguments, space.tracks_delivery_order
         try:
+            remove_patch()  # the worker inserts its own probes
             reachable = [value for _, value in find_variables(calls.model).values()]
             return dump_with_code((setup, space.model.codec.export_table()), calls.model, reachable)
         except Exception:
@@ -327,9 +327,9 @@ def _compute_block(space: StateSpace, request: BlockRequest) -> tuple[ResultBloc
         space.model = store
 
 
-def _prepare_worker(space: StateSpace) -> Handler:
-    """Return the function with which a worker answers a pickled `BlockRequest`."""
-    space.model.codec.close(MAX_WORKER_CACHE)
+def _prepare_worker(space: StateSpace, workers: int) -> Handler:
+    """Return the function with which one of so many workers answers a pickled `BlockRequest`."""
+    space.model.codec.close(CACHED_VALUES // workers)
     variables, setting = Snapshot(space.calls.model), _describe_setting(space)
 
     def answer(data: bytes) -> bytes:
@@ -347,7 +347,7 @@ def _prepare_worker(space: StateSpace) -> Handler:
     return answer
 
 
-def _prepare_spawned(data: bytes) -> Handler:
+def _prepare_spawned(workers: int, data: bytes) -> Handler:
     """Build the state space that `ParallelCaller._pickle_space` describes, and return the worker's function."""
     from precede.checker.core.loading.transfer import load_with_code
 
@@ -358,4 +358,4 @@ def _prepare_spawned(data: bytes) -> Handler:
     if tracks_order:
         space.track_delivery_order()
     space.model.codec.import_table(table)
-    return _prepare_worker(space)
+    return _prepare_worker(space, workers)

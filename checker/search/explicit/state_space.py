@@ -20,7 +20,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.protocols import Crashed, OptionalStep
 from precede.checker.core.scenario import Scenario, required_arrivals
 from precede.checker.support.errors import ModelError, UsageError
-from precede.models import Message, Model, Packet, Signal, Step
+from precede.models import Message, Model, Packet, Signal, State, Step
 from . import call_batches, local_steps
 from .call_batches import INCARNATION_FACTOR, list_new_receives, list_new_sends, prepare_receives, store_receive_steps
 from .call_results import ResultStore
@@ -262,17 +262,23 @@ class StateSpace(Storage):
 
         An internal call has two results, as in `call_internals`. For FACTS the result is that of `compute_facts`.
         """
-        store, values = self.model.store, []
-        run: Callable[..., Any] = self.run_model_receive if kind == RECEIVE else self.run_model_send
+        model, store, values = self.model, self.model.store, []
+        if kind == RECEIVE:
+            states, copies = requests.T.tolist()
+            for state, packet in zip(model.states.values_of(states), model.copies.values_of(copies), strict=True):
+                if interrupted():
+                    return None
+                values.append(store(steps) if (steps := self._receive(state, packet)) else -1)
+            return values
         for request in requests.tolist():
             if interrupted():
                 return None
             if kind == FACTS:
-                values.append(self.model.compute_facts(*request))
+                values.append(model.compute_facts(*request))
             elif kind == INTERNAL_CALL:
                 values += self._store_internal_steps(*request)
             else:
-                values.append(store(steps) if (steps := run(*request)) else -1)
+                values.append(store(self.run_model_send(*request)))
         return values
 
     def _store_internal_steps(self, model: int, owner: int) -> tuple[int, int]:
@@ -307,10 +313,10 @@ class StateSpace(Storage):
 
     def run_model_receive(self, model: int, copy: int) -> Sequence[Step]:
         """Return the model's steps when the model state number `model` is offered the packet number `copy`."""
-        packet = self.model.copies[copy]
-        if isinstance(packet, Packet):
-            return self.calls.receive(self.model.states[model], packet)
-        return self.calls.signal(self.model.states[model], packet)
+        return self._receive(self.model.states[model], self.model.copies[copy])
+
+    def _receive(self, state: State, packet: Packet | Signal) -> Sequence[Step]:
+        return self.calls.receive(state, packet) if isinstance(packet, Packet) else self.calls.signal(state, packet)
 
     def run_model_send(self, model: int, owner: int, number: int, choice: int) -> Sequence[Step]:
         """Return the model's steps when the application sends message `number` to a chosen destination set."""

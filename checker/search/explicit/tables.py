@@ -24,7 +24,7 @@ MAX_LOAD = 0.6
 NON_COLUMN_FIELDS = ("table", "kinds", "weight", "size")
 """The fields of a table that do not have one element for each entry."""
 
-REALLOCATE_ABOVE = 1 << 20
+REALLOCATE_ABOVE = 1 << 17
 """Larger tables grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
 
 CRASHED_ID = 0

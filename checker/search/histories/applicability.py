@@ -15,7 +15,7 @@ from precede.checker.core.identity import freeze
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.scenario import Scenario
-from precede.models import Model, Step
+from precede.models import Model, Packet, Signal, State, Step
 from ..explicit.abstraction_levels import FULL, LIGHT
 from ..explicit.causal_pasts import MULTI_DEPENDENCY
 from ..explicit.state_space import StateSpace
@@ -96,9 +96,8 @@ def may_merge(calls: ModelCalls, properties: tuple[str | UserProperty, ...]) -> 
 class MergingSpace(StateSpace):
     """A state space in which one step depends on all events that lead to the same state and packets."""
 
-    def run_model_receive(self, model: int, copy: int) -> Sequence[Step]:
-        """Return the model's receive steps, merged."""
-        return _merge_steps(super().run_model_receive(model, copy))
+    def _receive(self, state: State, packet: Packet | Signal) -> Sequence[Step]:
+        return _merge_steps(super()._receive(state, packet))
 
     def run_model_send(self, model: int, owner: int, number: int, choice: int) -> Sequence[Step]:
         """Return the model's send steps, merged."""
