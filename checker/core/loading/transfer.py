@@ -6,13 +6,15 @@ globals may have been set after its import. Only libraries are imported.
 
 from __future__ import annotations
 
+import linecache
+import marshal
 import pickle
 import sys
 from contextlib import ExitStack
 from enum import Enum
 from functools import cached_property, lru_cache
 from io import BytesIO
-from types import FunctionType, MemberDescriptorType, ModuleType
+from types import CodeType, FunctionType, MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
 import cloudpickle
@@ -29,6 +31,8 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
         kind = type(value)
         if kind is _Reference:  # it may refer to the globals of a function, of which the copy has only a part
             return kind, (self.globals_ref.get(id(value.target), value.target),)
+        if kind is CodeType:  # cloudpickle may drop the file's name, without which the code cannot be analysed
+            return _build_code, (marshal.dumps(value.replace(co_consts=())), value.co_consts)
         if kind is cached_property:
             return kind, (value.func,), {"attrname": value.attrname}
         if kind is _CACHED_FUNCTION and value.__module__ in cloudpickle.list_registry_pickle_by_value():
@@ -42,6 +46,10 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
             if not issubclass(value, Enum) and NamedTuple not in bases:  # that base adds the slots itself
                 namespace["__slots__"] = value.__slots__
         return reduced
+
+
+def _build_code(data: bytes, constants: tuple[Any, ...]) -> Any:
+    return marshal.loads(data).replace(co_consts=constants)
 
 
 def _cache_function(function: Any, parameters: dict[str, Any]) -> Any:
@@ -64,13 +72,16 @@ def dump_with_code(value: Any, model: object, reachable: list[Any]) -> bytes:
             cloudpickle.register_pickle_by_value(sys.modules[name])
             registered.callback(cloudpickle.unregister_pickle_by_value, sys.modules[name])
         modules = {name: module for name, module in imported.items() if name in own and name != "__main__"}
-        _ModelPickler(file).dump((value, modules))
+        files = {part.__code__.co_filename for part in reachable if isinstance(part, FunctionType)}
+        cells = {name: entry for name in files if len(entry := linecache.cache.get(name, ())) > 1}  # of a notebook
+        _ModelPickler(file).dump((value, modules, cells))
         return file.getvalue()
 
 
 def load_with_code(data: bytes) -> Any:
     """Return the value that `dump_with_code` has pickled. An `import` inside a function finds the copied modules."""
-    value, modules = pickle.loads(data)
+    value, modules, cells = pickle.loads(data)
+    linecache.cache.update(cells)
     sys.modules.update(modules)
     return value
 

@@ -17,8 +17,13 @@ import pytest
 
 import forced_workers
 import precede
+import precede.models.ks
 from forced_workers import force_workers
 from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.loading import load_model
+from precede.checker.core.loading.transfer import dump_with_code
+from precede.checker.core.loading.user_code import run_file
+from precede.checker.core.model_calls.hidden_state import find_variables
 from precede.checker.search.explicit import parallel_calls
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.portable import cpu_quota, current_memory
@@ -194,8 +199,6 @@ def test_a_model_prints_as_in_one_process(model, monkeypatch, capfd) -> None:
 
 
 def test_a_model_that_changes_a_variable_changes_it_in_this_process(monkeypatch) -> None:
-    from precede.checker.core.loading.user_code import run_file
-
     log, seen = force_workers(monkeypatch), run_file(Path("models.py")).module.SEEN
     run_check("models.py:Logs", 2)
     with_workers = set(seen)
@@ -222,6 +225,20 @@ def test_spawned_workers_whose_results_differ_are_not_used(monkeypatch) -> None:
     monkeypatch.setattr(parallel_calls, "COMPARED_BLOCKS", 1)
     assert run_check("models.py:DiffersInWorker", 2) == run_check("models.py:DiffersInWorker", 1)
     assert log.has_given_up
+
+
+@pytest.mark.sweep
+def test_the_copy_of_a_model_in_a_spawned_worker_is_called_only_once_too() -> None:
+    source = Path(precede.models.ks.__file__).read_text("utf-8").replace("\nfrom .", "\nfrom precede.models.")
+    Path("own.py").write_text(source, "utf-8")
+    model = load_model("own.py:KS").model
+    Path("copy").write_bytes(dump_with_code(model, model, [value for _, value in find_variables(model).values()]))
+    code = """
+from precede.checker.core.loading.transfer import load_with_code
+from precede.checker.core.model_calls.single_calls import PureModel, SingleCaller
+SingleCaller(PureModel(load_with_code(open("copy", "rb").read())))  # raises NotAnalysable
+"""
+    subprocess.run([sys.executable, "-c", code], check=True)
 
 
 def start_python(code: str, start: str, *arguments: str) -> subprocess.Popen[str]:
