@@ -44,7 +44,7 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
                 del members[name]
             _, _, bases, namespace, *_ = reduced[1]
             if not issubclass(value, Enum) and NamedTuple not in bases:  # that base adds the slots itself
-                namespace["__slots__"] = value.__slots__
+                namespace["__slots__"] = vars(value)["__slots__"]
         return reduced
 
 
