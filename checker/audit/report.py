@@ -220,8 +220,9 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     if result.executions > MAX_SHOWN:
         counts = (f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count)
         yield Text(f"  ... in all {', '.join(counts)}")
+    is_spans = has_only_spans(result)
     for document in documents:
-        lines = [*format_findings(document, verbose), *format_remarks(document, MAX_SHOWN_PROBLEMS)]
+        lines = [*format_findings(document, verbose, is_spans), *format_remarks(document, MAX_SHOWN_PROBLEMS)]
         lines += _format_costs(document) if verbose else ()
         if lines:
             yield Text()
@@ -259,13 +260,23 @@ def format_read_stats(result: AuditOutcome, limit: int) -> Iterator[str]:
     yield from (f"note: {note[:300]}" for note in result.notes[:limit])
 
 
-def format_findings(document: Document, verbose: bool = True) -> Iterator[str]:
+def has_only_spans(result: AuditOutcome) -> bool:
+    """Return whether every log consists of spans, whose times are in seconds and whose locations are not lines."""
+    return {log["format"] for log in result.logs} == {"OpenTelemetry"}
+
+
+def format_log_duration(duration: float, is_spans: bool) -> str:
+    """Return a difference of two times of a log, with its unit where the format defines one."""
+    return f"{duration:g} s" if is_spans else f"{duration:g} in the log's time"
+
+
+def format_findings(document: Document, verbose: bool = True, is_spans: bool = False) -> Iterator[str]:
     """Yield the model's conformance verdict, the smallest counterexamples, and the findings by consumer and topic."""
     crown, causal, fifo = document["crown"], document["causal_pair"], document["fifo_pair"]
     if document.get("model"):
         yield _format_conformance(document["model"])
     if causal:
-        yield "not causal; the smallest example:"
+        yield f"not causal; the smallest example{' (FILE:N is the Nth span by start time)' * is_spans}:"
         yield from (f"  {line}" for line in _format_counterexample(causal))
     if fifo and any(fifo[part] != causal[part] for part in ("early", "late", "process")):
         yield f"not FIFO: {format_violation(fifo)} ({format_location(fifo['early_delivered'])})"
@@ -276,7 +287,7 @@ def format_findings(document: Document, verbose: bool = True) -> Iterator[str]:
     if causal:
         delays, lost = document["delays"], document["early_before_undelivered"]
         only = f", {lost:,} of them before a message that is never delivered" if lost else ""
-        time = f", {delays['time_total']:g} in the log's time" if delays["time_total"] is not None else ""
+        time = f", {format_log_duration(delays['time_total'], is_spans)}" if delays["time_total"] is not None else ""
         cost = f"; holding back would have cost {counted(delays['events_total'], 'event')} of delay{time}"
         early = counted(document["early_deliveries"], "delivery", "deliveries")
         yield f"{early} too early{only}{cost * bool(delays['events_total'])}"

@@ -206,3 +206,9 @@ def test_a_file_of_metrics_beside_the_spans_costs_only_itself(tmp_path):
     write_log(tmp_path, '{"resourceMetrics": []}\n', "metrics.json")
     write_log(tmp_path, A + span("c", "CONSUMER", "1", 5, links="a"), "traces.json")
     assert precede.audit(tmp_path).holds
+
+
+def test_the_report_on_spans_explains_its_locations_and_gives_delays_in_seconds(capsys, tmp_path):
+    run(["audit", str(write_log(tmp_path, A + B + B_THEN_A)), "--html", str(tmp_path / "report.html")])
+    for text in (" ".join(capsys.readouterr().out.split()), (tmp_path / "report.html").read_text("utf-8")):
+        assert "FILE:N is the Nth span" in text and "1 event of delay, 0.01 s" in text

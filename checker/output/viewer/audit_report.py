@@ -30,7 +30,7 @@ def render_audit_page(audited: AuditOutcome) -> str:
     details = []
     for execution in executions:
         traces = [parse_trace(json.loads(text)) for text in audited.traces.get(execution["execution"], ())]
-        details += list(_render_execution(execution, traces, runs))
+        details += list(_render_execution(execution, traces, runs, report.has_only_spans(audited)))
     documents = [build_document(run, run.violation.explanation if run.violation else "", ahead=0) for run in runs]
     rows = [list(map(escape_html, report.format_summary_row(execution))) for execution in executions]
     cut = [f"The first {MAX_LISTED} of {audited.executions:,} executions."] if audited.executions > MAX_LISTED else []
@@ -61,10 +61,13 @@ def _render_picture(audited: AuditOutcome) -> str:
     return f'<img class="audit-picture" alt="The violation as a diagram" src="data:image/svg+xml;base64,{source}">'
 
 
-def _render_execution(execution: dict[str, Any], traces: Sequence[Trace], runs: list[Trace]) -> Iterator[str]:
+def _render_execution(
+    execution: dict[str, Any], traces: Sequence[Trace], runs: list[Trace], is_spans: bool
+) -> Iterator[str]:
     """Yield the HTML card of one execution, and append its linked traces to `runs`."""
     yield f'<section class="card"><h2>Execution {escape_html(execution["execution"])}</h2>'
-    yield _render_paragraphs([*report.format_findings(execution), *report.format_remarks(execution, MAX_LISTED)])
+    findings = report.format_findings(execution, is_spans=is_spans)
+    yield _render_paragraphs([*findings, *report.format_remarks(execution, MAX_LISTED)])
     by_delivery = {
         (trace.names.message(found.message), trace.names.place(found.process)): trace
         for trace in traces
@@ -77,7 +80,7 @@ def _render_execution(execution: dict[str, Any], traces: Sequence[Trace], runs: 
             runs.append(trace)
             link = f'<a href="#trace={len(runs)}&amp;step={trace.violated_after}">step through</a>'
         delay = "for ever" if one["held_events"] is None else counted(one["held_events"], "event")
-        delay += "" if one["held_time"] is None else f", {one['held_time']:g} in the log's time"
+        delay += "" if one["held_time"] is None else f", {report.format_log_duration(one['held_time'], is_spans)}"
         late, where = one["late"] or "a message that is never delivered", f"{one['early_file']}:{one['early_line']}"
         rows.append([*map(escape_html, (one["early"], one["process"], late, where, delay)), link])
     if rows:
