@@ -18,7 +18,7 @@ from precede.checker.cli import run
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 FILE_HEADER = re.compile(r"(?:#|//|\\\*) ([\w.-]+\.[a-z]\w*)\n")
 r"""The first line of a block that is a file: `# a.py`, `// a.js` or `\* A.tla`. It is not written to the file."""
-VOLATILE = re.compile(r"\d[\d,]*(\.\d+)? (?:s|x|MiB|GiB)\b| +")
+VOLATILE = re.compile(r"(?:\d[\d,]*(\.\d+)?|\.\.\.) (?:s|x|MiB|GiB)\b| +")
 OUTPUT_OPTIONS = ("--trace", "--out", "-o")
 """Options whose value is a file or folder that a command writes."""
 
