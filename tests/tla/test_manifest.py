@@ -106,9 +106,14 @@ def test_tlc_and_precede_find_what_the_manifest_says(name):
 
 
 def test_the_table_of_the_manual_is_that_of_the_manifest():
-    rows = re.findall(r"^\| `(\w+)\.tla` \| (\S+) \| ([\d,]+) \| ([\d,]+) \| (\d+) \|", MANUAL, re.MULTILINE)
-    assert rows == [
+    table = re.findall(r"^\| (`.*`) \| ([\w, -]+) \| ([\d,]+) \| ([\d,]+) \| (\d+) \|", MANUAL, re.MULTILINE)
+    rows = [
+        (module.strip("`"), model, *counts)
+        for modules, models, *counts in table
+        for module, model in zip(modules.split(", "), models.split(", "), strict=True)
+    ]
+    assert sorted(rows) == sorted(
         (run.module, run.model, f"{run.states:,}", f"{run.transitions:,}", str(run.depth))
         for run in read_manifest()
         if run.size == "small"
-    ]
+    )
