@@ -197,6 +197,15 @@ def start_successor(row, successors):
     return new
 
 
+@inlined
+def start_without_packet(row, index, successors):
+    """Like `start_successor` and `remove_packet`. Reading the copy would have to wait until it is written."""
+    new = start_successor(row, successors)
+    new[index : len(row) - 1] = row[index + 1 :]
+    new[len(row) - 1] = 0
+    return new
+
+
 @kernel
 def is_repeated(row, system, packets, index):
     """Return whether an equal packet occurs earlier in the state vector."""

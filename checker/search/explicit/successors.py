@@ -57,6 +57,7 @@ from .state_vectors import (
     record_bits,
     remove_packet,
     start_successor,
+    start_without_packet,
     transmit,
     use_fault,
 )
@@ -92,8 +93,7 @@ def add_receives(
         alternative = 0
         while step >= 0:
             action = (first + 3 * index) * MAX_ALTERNATIVES + alternative
-            new = start_successor(row, successors)
-            remove_packet(new, system.head + index)
+            new = start_without_packet(row, system.head + index, successors)
             process = packets.to[packet]
             after = steps.next[step]
             new[process] = after
@@ -288,8 +288,7 @@ def add_others(
             hash = base + hash_item(system.head, packet) + use_fault(new, system, 0)
             add_successor(successors, hash, number, (place + 1) * MAX_ALTERNATIVES)
         if faults_used(row, system, 1) < system.losses:
-            new = start_successor(row, successors)
-            remove_packet(new, system.head + index)
+            new = start_without_packet(row, system.head + index, successors)
             hash = base - hash_item(system.head, packet) + use_fault(new, system, 1)
             add_successor(successors, hash, number, (place + 2) * MAX_ALTERNATIVES)
 
@@ -319,6 +318,7 @@ def expand_state(
         return False
     first = successors.size[0]
     for index in range(count):
+        prefetch(locals.reached, steps.next[max(scratch.status[index], 0)])
         if scratch.status[index] == WAITS_NEEDLESSLY:
             record_bits(found, NEEDLESS_DELAY, number, -1)
     if not system.direct:
