@@ -9,7 +9,7 @@ Several threads insert a block of successors without locks. In `claim_slots` eac
 order, as a single thread would.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-untyped-def, assignment"
 
 from __future__ import annotations
 
