@@ -154,7 +154,8 @@ class _Instrumenter:
             entry.changed = self._allocate_mark()
             for number, name in enumerate(updated):
                 old = f"__old{number}__"
-                result[1:1] = _parse_at(BEFORE_TEMPLATE.format(old=old, name=name), statement)
+                before = BEFORE_TEMPLATE if _may_change_in_place(statement) else "{old} = {name}"
+                result[1:1] = _parse_at(before.format(old=old, name=name), statement)
                 result.extend(_parse_at(AFTER_TEMPLATE.format(old=old, name=name, mark=entry.changed), statement))
         return result
 
@@ -196,6 +197,16 @@ def _updated_names(statement: ast.stmt) -> list[str]:
     assigned = [n.id for t in targets for n in ast.walk(t) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)]
     read = _names_read(statement.value)
     return [name for name in dict.fromkeys(assigned) if name in read]
+
+
+def _may_change_in_place(statement: ast.stmt) -> bool:
+    """Return whether an assignment may change the old value of its variable, which must then be copied to compare."""
+    for node in ast.walk(statement):
+        if isinstance(node, ast.Call) and getattr(node.func, "attr", None) not in ("get", "items", "keys", "values"):
+            return True
+        if isinstance(node, ast.AugAssign | ast.Subscript):  # reading a defaultdict adds the key
+            return True
+    return False
 
 
 def _names_read(expression: ast.expr) -> set[str]:

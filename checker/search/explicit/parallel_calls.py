@@ -40,8 +40,8 @@ FORK_SECONDS, SPAWN_SECONDS = 0.02, 1.0
 """Workers start when the calls so far have taken this long: for each forked worker, or for all spawned ones."""
 MIN_SHARED_SECONDS = 0.001
 """A batch that takes less time is not shared."""
-BLOCK_SECONDS = 0.02
-MAX_BLOCK_SIZE = 2048
+BLOCK_SECONDS = 0.04
+MAX_BLOCK_SIZE = 4096
 FIRST_BLOCK_SIZE = 64
 MAX_FORK_BYTES = 500 << 20
 """A larger process spawns its workers if it can: forked ones would keep a copy of every page that it changes."""
