@@ -29,6 +29,10 @@ _FIXED = (_TUPLE, _SET, _BYTES, _ALIAS, _SORTED_SET)
 _BOOL = shape_of(bool)
 _all_simple = frozenset({int, str, bool, NoneType, tuple, frozenset}).issuperset
 
+_HARMLESS_BYTES = bytes(set(range(256)) - set(b"sfgxy[{<.:Sc"))
+"""All but the codes with which `marshal` begins a value that is not its own tree. They also occur in ints and text."""
+_TAGGED_HEAD = len(marshal.dumps((1j,), MARSHAL_VERSION))
+
 _FLAT, _NESTED = 1, 2
 """Shortcuts to the tree of a named tuple: its fields are their own trees, or are named tuples of such fields."""
 
@@ -79,7 +83,8 @@ class KeyCodec:
                 pass
             else:
                 # `marshal` also takes lists, whose aliases it forgets, and writes any buffer as bytes. No key has them.
-                if guess in self._keys:
+                parts = guess[_TAGGED_HEAD:] if kind in tags else guess
+                if not parts.translate(None, _HARMLESS_BYTES) or guess in self._keys:
                     return guess
                 if shortcut == _FLAT and _is_own_tree(tree[1:] if kind in tags else (tree,)):
                     return self._remember(guess)

@@ -29,6 +29,8 @@ Handler = Callable[[bytes], bytes]
 PRINTED = b"printed"
 """Replaces the reply to a request during which the worker wrote to standard output or standard error."""
 PIPE_BYTES = 1 << 19
+GARBAGE_BLOCKS = 500_000
+"""A worker looks for cyclic garbage when it has allocated this many more objects."""
 MEMORY_INTERVAL = 0.2
 """The least number of seconds between two measurements of the workers' memory."""
 
@@ -261,13 +263,17 @@ def _serve(requests: int | IO[bytes], replies: int, prepare: Callable[[IO[bytes]
             sys.stdin, sys.stdout, sys.stderr = None, output, output
             handler = prepare(reader, writer)
             gc.freeze()  # a collection would copy all pages of a forked process
-            gc.set_threshold(50_000, 20, 100)
+            gc.disable()  # it would traverse the caches again and again; cycles are rare
+            collect_at = sys.getallocatedblocks() + GARBAGE_BLOCKS
             output.flush()
             printed = os.fstat(1).st_size
             while request := _read_message(reader):
                 reply = handler(request)
                 output.flush()
                 _write_message(writer, PRINTED if os.fstat(1).st_size > printed else reply)
+                if sys.getallocatedblocks() > collect_at:
+                    gc.collect()
+                    collect_at = sys.getallocatedblocks() + GARBAGE_BLOCKS
         del streams
     finally:
         os._exit(0)

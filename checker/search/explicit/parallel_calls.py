@@ -49,7 +49,7 @@ MAX_FORKS, MAX_SPAWNS = 32, 4
 """How often the workers may start. They start again when a state has a new class or constant."""
 COMPARED_BLOCKS = 64
 """Of the blocks of spawned workers, this process repeats the first few and then one in this many."""
-CACHED_VALUES = 1 << 16
+CACHED_VALUES = 1 << 15
 """The number of decoded values that all workers together keep."""
 
 Interrupted = Callable[[], bool]
