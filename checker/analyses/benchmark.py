@@ -101,6 +101,8 @@ class ChildResult(NamedTuple):
 
 def describe_machine() -> dict[str, Any]:
     """Describe the processor, system and software versions on which the benchmark runs."""
+    from precede.checker.support.native.kernels import BOUNDS_CHECKS
+
     cpu = platform.processor() or platform.machine()
     cpuinfo = Path("/proc/cpuinfo")
     if cpuinfo.exists():
@@ -111,7 +113,8 @@ def describe_machine() -> dict[str, Any]:
         "cores": os.cpu_count(),
         "system": platform.platform(terse=True),
         "python": platform.python_version(),
-        "numba": version("numba"),
+        "llvmlite": version("llvmlite"),
+        "numba": version("numba") if BOUNDS_CHECKS else "unused",
         "precede": VERSION,
     }
 

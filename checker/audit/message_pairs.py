@@ -1,4 +1,4 @@
-"""Pair each delivery of an execution with its send, and sort the events topologically (compiled with Numba).
+"""Pair each delivery of an execution with its send, and sort the events topologically (as native code).
 
 A *copy* is a message on its way to one destination. A log may record both the arrival of a copy (a receive event) and
 its delivery to the application. The kernels' array arguments are mostly fields of `Execution` and `Pairing`.

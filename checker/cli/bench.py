@@ -251,7 +251,7 @@ def _select_spin_models(
 def _describe_machine() -> str:
     from precede.checker.analyses.benchmark import describe_machine
 
-    return ", ".join(f"{key} {value}" for key, value in describe_machine().items())
+    return ", ".join(f"{key} {value}" for key, value in describe_machine().items() if value != "unused")
 
 
 def _print_suite(timings: list[Timing], rounds: int, json_target: str | None) -> None:

@@ -27,7 +27,7 @@ from .tasks import Task, TaskContext, TaskResult, deserialize_result, serialize_
 
 HEADER = '{"format": "precede-kept-runs", "version": 1}'
 MAX_FILE_BYTES = 2**28
-LIBRARIES = ("numpy", "numba", "z3-solver", "pyspark")
+LIBRARIES = ("numpy", "llvmlite", "z3-solver", "pyspark")
 SECRET_BYTES = 32
 
 

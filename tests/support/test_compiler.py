@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import runpy
+import subprocess
+import sys
+from fractions import Fraction
 from itertools import product
 from pathlib import Path
 
@@ -97,6 +100,72 @@ def test_a_variable_that_may_lack_a_value_is_refused() -> None:
         kernels.kernel(from_earlier_iteration)(2)
 
 
+def test_signed_and_unsigned_integers_are_compared_exactly() -> None:
+    def compare(a, b):
+        return a == b, a != b, a < b, a <= b, b < a, b <= a
+
+    compiled = kernels.kernel(compare)
+    for a, b in product([0, 2**53, 2**53 + 1, 2**63, 2**64 - 1], [-(2**63), -1, 0, 2**53, 2**53 + 1, 2**63 - 1]):
+        assert compiled(np.uint64(a), b) == compare(a, b), (a, b)
+
+
+def joined(a):
+    result = 0
+    if a:
+        result = a
+    return result
+
+
+def at_least_one(a):
+    return max(a, 1)
+
+
+def as_integer(a):
+    return int(a)
+
+
+@pytest.mark.parametrize(
+    ("function", "argument"),
+    [(joined, np.uint64(1)), (at_least_one, np.uint64(1)), (as_integer, np.uint8(1)), (joined, Fraction(1, 2))],
+)
+def test_a_conversion_that_would_lose_digits_or_the_sign_is_refused(function, argument) -> None:
+    with pytest.raises(TypeError, match="kernels do not support"):
+        kernels.kernel(function)(argument)
+
+
+def test_ranges_and_slices_do_not_wrap_around() -> None:
+    def count(values, stop, step, end):
+        steps = 0
+        for _ in range(0, stop, step):
+            steps += 1
+            if steps > 9:
+                break
+        return steps, len(values[:end])
+
+    compiled = kernels.kernel(count)
+    for sign in (1, -1):
+        assert compiled(np.zeros(3), sign * (2**63 - 1), sign * (2**62 + 5), np.uint64(2**64 - 1)) == (2, 3)
+
+
+def test_constant_indices_and_slices_count_from_the_end_in_every_module(monkeypatch: pytest.MonkeyPatch) -> None:
+    def from_end(values, end):
+        return values[-1], len(values[:end])
+
+    monkeypatch.setitem(globals(), "NEGATIVE_INDICES", False)
+    assert kernels.kernel(from_end)(np.arange(10)[3:6], -1) == (5, 2)
+
+
+@pytest.mark.parametrize(
+    "statement", ["values[:] = values[:n]", pytest.param("for _ in range(0, 3, n): break", marks=pytest.mark.sweep)]
+)
+def test_a_kernel_aborts_where_python_raises(statement: str, tmp_path: Path) -> None:
+    lines = ["import numpy as np", f"from {kernels.__name__} import kernel", "@kernel", "def run(values, n):"]
+    lines += [f"  {statement}", "for n in (3, 0): run(np.zeros(3), n); print(n, flush=True)"]
+    (tmp_path / "program.py").write_text("\n".join(lines))
+    ended = subprocess.run([sys.executable, "program.py"], cwd=tmp_path, capture_output=True, text=True)
+    assert ended.stdout == "3\n" and ended.returncode not in (0, 1)
+
+
 DTYPES = ["bool", "int32", "int64", "uint8", "uint64"]
 
 EXPRESSIONS = [
@@ -112,7 +181,10 @@ EXPRESSIONS = [
 def test_numbers_follow_the_rules_of_numba(dtypes: tuple[str, str], tmp_path: Path) -> None:
     """Each result is stored as a float too, which shows whether its type is signed."""
     lines = ["import numpy as np", "def compute(first, second, i, j, bits, floats):", "  a, b = first[i], second[j]"]
+    is_mixed = "uint64" in dtypes and any(dtype.startswith("int") for dtype in dtypes)
     for place, expression in enumerate(EXPRESSIONS):
+        if is_mixed and expression in ("min(a, b)", "max(a, b)", "a if i else b", "a and b", "a or b"):
+            continue  # refused, where Numba rounds to floats
         lines += [f"  floats[{place}] = {expression}", f"  if floats[{place}] < 4e18: bits[{place}] = {expression}"]
     (tmp_path / "generated.py").write_text("\n".join(lines))
     namespace = runpy.run_path(str(tmp_path / "generated.py"))

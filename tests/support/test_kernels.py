@@ -102,11 +102,33 @@ def test_a_damaged_file_is_compiled_anew(folder: Path) -> None:
     assert kernels.kernel(total)(*arguments()) == 998
     (file,) = folder.glob("*.kernel")
     whole = file.read_bytes()
-    for damaged in (b"", whole[:-20], whole[:-1] + b"x", b"[]\n" + whole):
+    for damaged in (b"", whole[:-20], whole[:-1] + b"x", b"[]\n" + whole, b"1", whole.replace(b"int64", b"bool")):
         file.write_bytes(damaged)
         assert runtime.load_kernel(file) is None
         assert kernels.kernel(total)(*arguments()) == 998
         assert runtime.load_kernel(file) is not None
+
+
+def test_the_file_of_another_kernel_is_not_run(folder: Path) -> None:
+    runtime.save_kernel(folder / "one.kernel", runtime.CompiledKernel("other", "int64", b"code"))
+    assert runtime.load_kernel(folder / "one.kernel") is None
+
+
+def test_changed_globals_never_select_outdated_code(folder: Path) -> None:
+    def choose(number):
+        return pick(number, 2)
+
+    def from_module():
+        return runtime.MAX_RESULTS
+
+    pick = min
+    early = kernels.kernel(choose)
+    assert early(1) == 1
+    pick = max
+    assert kernels.kernel(choose)(1) == 2
+    assert early(1.0) == 1.0  # compiled now, but cached under the digest for `min`
+    with pytest.raises(TypeError, match="do not support the constant <module"):
+        kernels.kernel(from_module)()
 
 
 def test_without_a_folder_kernels_are_compiled_for_the_run(monkeypatch: pytest.MonkeyPatch) -> None:

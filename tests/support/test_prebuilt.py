@@ -103,7 +103,7 @@ def calls_shifted(values: Any) -> Any:
 
 def source_digests() -> list[str]:
     kinds = runtime.marshal_arguments((1,))[0]
-    for known in (source_digest._referenced_values, source_digest._digest_input):
+    for known in (source_digest.referenced_values, source_digest._digest_input):
         known.cache_clear()
     return [source_digest.build_symbol_name(kernel, kinds) for kernel in (shifted, calls_shifted, other)]
 

@@ -1,1 +1,1 @@
-"""Loader of kernels, the Python functions that Numba compiles. `kernels` is its interface to the rest of precede."""
+"""Compiler and loader of kernels, the Python functions that run as native code. `kernels` is its interface."""

@@ -1,8 +1,9 @@
 """Typed values of kernels, and the LLVM instructions (as text) that compute with them.
 
 The rules are Numba's, which `bounds_checks` cross-checks. Integers are 64 bits wide and wrap around. An operation is
-unsigned only if both operands are; uint64 and a signed integer are compared and unified as floats. `//` and `%` round
-down, and give 0 for a divisor of 0. A negative index counts from the end.
+unsigned only if both operands are. `//` and `%` round down, and give 0 for a divisor of 0. Shift counts are taken
+modulo 64. A negative index counts from the end. Numba rounds uint64 and a signed integer to floats where they meet;
+here they are compared exactly, and have no common type.
 """
 
 from __future__ import annotations
@@ -99,6 +100,9 @@ DECLARATIONS = """
 declare double @log1p(double) nounwind
 declare double @llvm.pow.f64(double, double)
 declare double @llvm.fabs.f64(double)
+declare i64 @llvm.sadd.sat.i64(i64, i64)
+declare i64 @llvm.uadd.sat.i64(i64, i64)
+declare void @llvm.trap()
 declare void @llvm.memmove.p0.p0.i64(ptr, ptr, i64, i1)
 declare void @llvm.prefetch.p0(ptr, i32, i32, i32)
 !0 = !{}
@@ -134,7 +138,7 @@ def type_of(value: Any) -> Type:
         return Array(number_type(value.dtype), value.ndim)
     if isinstance(value, tuple):
         return Record(type(value), tuple(map(type_of, value)))
-    return constant(value).type if isinstance(value, np.generic | float | bool) else INT
+    return INT if isinstance(value, int) and not isinstance(value, bool) else constant(value).type
 
 
 def constant(value: Any) -> Value:
@@ -171,7 +175,9 @@ def unify(first: Type, second: Type) -> Type | None:
         return second if first == BOOL else first
     if first.kind == second.kind:
         return first if first.bits > second.bits else second
-    return FLOAT if {first, second} & {FLOAT, UINT} else INT
+    if FLOAT in (first, second):
+        return FLOAT
+    return None if UINT in (first, second) else INT
 
 
 def split(value: Value) -> list[Value]:
@@ -216,6 +222,13 @@ class Builder:
     def body(self) -> str:
         """Return all blocks as text."""
         return "".join(f"{label}:\n" + "".join(f"  {line}\n" for line in lines) for label, *lines in self.blocks)
+
+    def require(self, condition: Value) -> None:
+        """Abort the process unless the Boolean `condition` holds: a kernel cannot raise, and must not go on."""
+        holds, fails = self.new_block(), self.new_block()
+        self.block.append(f"br i1 {condition.register}, label %{holds[0]}, label %{fails[0]}")
+        fails += ["call void @llvm.trap()", "unreachable"]
+        self.block = holds
 
     def convert(self, value: Value, target: Type) -> Value:
         """Convert a number, or the items of a tuple, as a cast in C does."""
@@ -262,6 +275,11 @@ class Builder:
         """Compare two numbers; `operator` is the name of its class in `ast`."""
         if operator not in _PREDICATES:
             raise Unsupported(f"the operator {operator}")
+        if {left.type, right.type} == {INT, UINT}:
+            unsigned = self.compare(operator, self.convert(left, UINT), self.convert(right, UINT))
+            signed, zero = left if left.type == INT else right, constant(0)
+            by_sign = self.compare(operator, *(each if each is signed else zero for each in (left, right)))
+            return self.select(self.compare("Lt", signed, zero), by_sign, unsigned)
         left, right = self._convert_alike(left, right)
         type, predicate = _as_number(left), _PREDICATES[operator]
         if type == FLOAT:
@@ -349,11 +367,12 @@ class Builder:
             size = self.emit(f"mul nuw nsw i64 {size}, {length}")
         return Value(INT, (size,))
 
-    def _position(self, index: Value, length: Value) -> Value:
-        """Return an index as counted from the start."""
+    def _position(self, index: Value, length: Value, may_be_negative: bool = False) -> Value:
+        """Return an index as counted from the start. `has_negative_indices` concerns only variable indices."""
         if _as_number(index).kind not in "iu":
             raise Unsupported("an index that is not an integer")
-        if index.type != INT or index.register.isdigit() or not self.has_negative_indices:
+        may_be_negative = may_be_negative or self.has_negative_indices or index.register.startswith("-")
+        if index.type != INT or index.register.isdigit() or not may_be_negative:
             return self.convert(index, INT)
         is_negative = self.compare("Lt", index, constant(0))
         return self.binary("Add", index, self.select(is_negative, length, constant(0)))
@@ -380,7 +399,10 @@ class Builder:
         length = self.length(array)
 
         def clamp(index: Value, least: Value) -> Value:
-            return self.extreme("Lt", [self.extreme("Gt", [self._position(index, length), least]), length])
+            if index.type == UINT:
+                index = self.extreme("Lt", [index, self.convert(length, UINT)])
+            position = self._position(index, length, may_be_negative=True)
+            return self.extreme("Lt", [self.extreme("Gt", [position, least]), length])
 
         start = constant(0) if start is None else clamp(start, constant(0))
         rows = self.binary("Sub", length if stop is None else clamp(stop, start), start)
@@ -415,6 +437,7 @@ class Builder:
         """Copy an array of one dimension to a view of the same type and length. They may overlap."""
         if view.type != source.type or not isinstance(view.type, Array) or view.type.dimensions != 1:
             raise Unsupported("an assignment of an array to something other than a row of its type")
+        self.require(self.compare("Eq", self.length(view), self.length(source)))
         size = self.binary("Mult", self.length(view), constant(max(1, view.type.element.bits // 8)))
         arguments = f"ptr {view.registers[0]}, ptr {source.registers[0]}, i64 {size.register}, i1 false"
         self.block.append(f"call void @llvm.memmove.p0.p0.i64({arguments})")

@@ -13,12 +13,14 @@ import os
 import shutil
 from collections.abc import Callable
 from contextlib import suppress
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 import llvmlite
 
 from ..clock import pause_time_limit
+from ..errors import EnvironmentProblem
 from ..hooks import notice_handlers, notify
 from ..portable import user_cache
 from .prebuilt import is_supported_platform, read_prebuilt
@@ -127,6 +129,8 @@ def inlined(function: Callable[..., Any]) -> Kernel:
 
 def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:
     if BOUNDS_CHECKS:
+        if find_spec("numba") is None:
+            raise EnvironmentProblem("PRECEDE_BOUNDS_CHECKS needs Numba: pip install numba")
         from .bounds_checks import CheckedKernel
 
         return CheckedKernel(function, inline, _load_or_compile)

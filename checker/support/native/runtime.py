@@ -84,7 +84,8 @@ class LoadedKernel:
 
 class Kernel:
     """A function whose native code is loaded or compiled at its first call. Its arguments are contiguous arrays,
-    numbers, Booleans, and tuples of these."""
+    numbers, Booleans, and tuples of these. A Python integer wraps around to int64, so pass a hash as `np.uint64`.
+    Nothing stops a kernel from writing to a read-only array."""
 
     def __init__(
         self,
@@ -99,7 +100,7 @@ class Kernel:
         self.function = function
         self.inlined = inlined
         self.has_negative_indices = bool(function.__globals__.get("NEGATIVE_INDICES", True))
-        """Whether an index may count from the end. A module that sets `NEGATIVE_INDICES = False` gets faster code."""
+        """Whether a variable index may be negative. A module that sets `NEGATIVE_INDICES = False` gets faster code."""
         self.source = _read_source(function.__code__.co_filename)
         """The lines of the function's file, as they were when the function was defined."""
         self.entries: dict[ArgumentTypes, LoadedKernel] = {}
@@ -209,10 +210,10 @@ def _unmarshal_result(kind: str, word: int) -> float:
 
 def save_kernel(file: Path, compiled: CompiledKernel) -> None:
     """Write a compiled kernel to a file atomically; ignore I/O errors."""
-    head = json.dumps([compiled.name, compiled.results, hashlib.sha256(compiled.code).hexdigest()])
+    content = json.dumps([compiled.name, compiled.results]).encode() + b"\n" + compiled.code
     new = file.with_suffix(f".{os.getpid()}")
     try:
-        new.write_bytes(head.encode() + b"\n" + compiled.code)
+        new.write_bytes(hashlib.sha256(content).hexdigest().encode() + b"\n" + content)
         new.replace(file)
     except OSError:
         with suppress(OSError):
@@ -220,13 +221,16 @@ def save_kernel(file: Path, compiled: CompiledKernel) -> None:
 
 
 def load_kernel(file: Path) -> CompiledKernel | None:
-    """Read a compiled kernel; None if the file is missing or damaged."""
+    """Read a compiled kernel; None if the file is missing, damaged, or not named after its kernel."""
     try:
-        head, _, code = file.read_bytes().partition(b"\n")
-        name, results, digest = json.loads(head)
-    except (OSError, ValueError):
+        digest, _, content = file.read_bytes().partition(b"\n")
+    except OSError:
         return None
-    return CompiledKernel(name, results, code) if hashlib.sha256(code).hexdigest() == digest else None
+    if hashlib.sha256(content).hexdigest().encode() != digest:
+        return None
+    head, _, code = content.partition(b"\n")
+    name, results = json.loads(head)
+    return CompiledKernel(name, results, code) if name == file.stem else None
 
 
 @cache

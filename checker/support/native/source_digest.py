@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
-from types import CodeType, ModuleType
+from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any
 
 import numpy as np
@@ -80,7 +80,7 @@ def _reachable_kernels(kernel: Kernel, classes: list[type]) -> set[Kernel]:
     """Return a kernel and all kernels that it calls, directly or not, for arguments of these classes."""
     found, left = {kernel}, [kernel]
     while left:
-        named = [value for _, value in _referenced_values(left.pop())]
+        named = [value for _, value in referenced_values(left.pop())]
         new = {value for value in named if isinstance(value, Kernel)}
         new |= {
             value.functions[c]
@@ -96,8 +96,11 @@ def _reachable_kernels(kernel: Kernel, classes: list[type]) -> set[Kernel]:
 
 
 @cache
-def _referenced_values(kernel: Kernel) -> list[tuple[str, Any]]:
-    """Return the globals and closure variables that a kernel mentions, as (name, value) pairs."""
+def referenced_values(kernel: Kernel) -> list[tuple[str, Any]]:
+    """Return the globals and closure variables that a kernel mentions, as (name, value) pairs.
+
+    The digest and the compiler both use this one snapshot, so they agree even if a global changes later.
+    """
     function = kernel.function
     names = {name for code in _walk_code_objects(function.__code__) for name in code.co_names}
     outer = zip(function.__code__.co_freevars, (cell.cell_contents for cell in function.__closure__ or ()), strict=True)
@@ -122,7 +125,7 @@ def _digest_input(kernel: Kernel) -> bytes:
     else:
         end = next((i for i in range(first + 1, len(lines)) if lines[i].startswith(_TOP_LEVEL)), len(lines))
         text = "\n".join(filter(None, lines[:end])).encode()
-    named = [f"{name} = {_describe_value(value)}" for name, value in _referenced_values(kernel)]
+    named = [f"{name} = {_describe_value(value)}" for name, value in referenced_values(kernel)]
     return "\n".join([kernel.name, f"{kernel.inlined} {kernel.has_negative_indices}", *named, ""]).encode() + text
 
 
@@ -130,7 +133,7 @@ def _describe_value(value: Any) -> str:
     """Describe a value that a kernel refers to by a string that is the same in every process."""
     if isinstance(value, Kernel | KernelDispatch):
         return value.name
-    if isinstance(value, ModuleType):
+    if isinstance(value, ModuleType | FunctionType | BuiltinFunctionType):
         return value.__name__
     if isinstance(value, type):
         return str(describe_type(value))

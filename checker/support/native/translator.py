@@ -3,7 +3,8 @@
 It takes the part of Python that kernels use: numbers, arrays, tuples, `if`, `while`, `for`, and calls of kernels and of
 a few built-in functions. Anything else raises `Unsupported`. A function is translated once for each combination of
 argument types. Each assignment may give a variable a new type, and where paths meet, the types are unified. A variable
-can be read only where every path has assigned it.
+can be read only where every path has assigned it. Globals are constants. A `range` with step 0, or the assignment of an
+array to a slice of another length, aborts the process.
 """
 
 from __future__ import annotations
@@ -13,7 +14,6 @@ import builtins
 import math
 from collections.abc import Callable, Sequence
 from functools import cache, reduce
-from types import ModuleType
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -39,6 +39,7 @@ from .ir_builder import (
     unify,
 )
 from .runtime import Kernel, KernelDispatch, flat, prefetch
+from .source_digest import referenced_values
 
 Variables = dict[str, Value]
 
@@ -295,6 +296,7 @@ class _Translator(Builder):
         else:
             items = self.evaluate(node.iter)
             start, stop = constant(0), self.length(items)
+        self.require(self.convert(step, BOOL))
         counter = f"<counter {len(self.blocks)}>"
         self.variables[counter] = start
 
@@ -304,7 +306,11 @@ class _Translator(Builder):
 
         def body() -> list[Edge]:
             index = self.variables[counter]
-            following = self.emit(f"add {'nsw' if index.type == INT else 'nuw'} i64 {index.register}, {step.register}")
+            sign = "s" if index.type == INT else "u"
+            if step.register in ("1", "-1"):
+                following = self.emit(f"add n{sign}w i64 {index.register}, {step.register}")
+            else:  # a longer step could wrap around
+                following = self.emit(f"call i64 @llvm.{sign}add.sat.i64(i64 {index.register}, i64 {step.register})")
             self.variables[counter] = Value(index.type, (following,))
             self.assign(node.target, index if items is None else self.item(items, index))
             return self.run(node.body)
@@ -333,15 +339,15 @@ class _Translator(Builder):
     # Expressions
 
     def resolve(self, node: ast.expr) -> Any:
-        """Return the Python object that a global name, or an attribute of a module, stands for; else None."""
-        function = self.kernel.function
-        if isinstance(node, ast.Attribute) and isinstance(module := self.resolve(node.value), ModuleType):
+        """Return the Python object that a global name, or an attribute of `numpy` or `math`, stands for; else None.
+
+        Only values that the kernel's digest covers may be used, or outdated code would be taken from the cache.
+        """
+        if isinstance(node, ast.Attribute) and ((module := self.resolve(node.value)) is np or module is math):
             return getattr(module, node.attr, None)
-        if not isinstance(node, ast.Name) or node.id in function.__code__.co_varnames:
+        if not isinstance(node, ast.Name) or node.id in self.kernel.function.__code__.co_varnames:
             return None
-        if node.id in function.__code__.co_freevars and function.__closure__:
-            return function.__closure__[function.__code__.co_freevars.index(node.id)].cell_contents
-        return function.__globals__.get(node.id, vars(builtins).get(node.id))
+        return dict(referenced_values(self.kernel)).get(node.id, vars(builtins).get(node.id))
 
     def evaluate(self, node: ast.expr) -> Value:
         match node:
@@ -441,8 +447,8 @@ class _Translator(Builder):
         match arguments:
             case [value] if isinstance(function, type) and issubclass(function, np.generic | bool | float):
                 return self.convert(value, number_type(function))
-            case [value] if function is int:
-                return self.convert(value, INT) if value.type in (BOOL, FLOAT) else value
+            case [value] if function is int and value.type in (BOOL, INT, FLOAT):  # Numba's stays unsigned
+                return self.convert(value, INT)
             case [value] if function is len:
                 return self.length(value)
             case [value] if function is abs:
