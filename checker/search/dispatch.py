@@ -286,6 +286,13 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
     """Search the first global states. If many more remain, give the undecided properties to the faster engine."""
     if problem.scenario is None and _is_small_problem(problem, engines):
         return search_states(problem, engines.run_states)
+    if problem.bounds.losses and not problem.calls.model.direct and may_reduce(problem):
+        first = engines.run_states(problem, TRIAL_STATES)
+        if first.stop_reason is not StopReason.STATE_LIMIT:
+            return first
+        if "Delivery" in without_violated(problem, first).properties:  # histories would leave it open
+            return search_states(problem, engines.run_states, first)
+        problem.calls.forget_marks()
     max_states = INITIAL_SEARCH_STATES if problem.scenario else SHORT_SEARCH_STATES
     first = engines.run_states(problem, max_states)
     if first.stop_reason is not StopReason.STATE_LIMIT:
@@ -321,8 +328,6 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
     Histories count a process state again for each way in which acknowledgements led to it, so either engine may win.
     """
     names = set(map(property_name, problem.properties))
-    if problem.bounds.losses and "Delivery" in names and may_reduce(problem):  # histories would leave it open
-        return False
     with suppress(ModelError, PropertyError):
         for sends in range(2, problem.bounds.sends) if problem.scenario is None else ():
             trial = engines.run_trial(sends, "states", SMALL_PROBLEM_STATES)

@@ -20,7 +20,7 @@ from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.native.kernels import kernel
 from .reduced_successors import ABSORBED, TAKEN, UNSTABLE
 from .state_space import StateSpace
-from .tables import CRASHED_ID, Array, find_slot, pair_key
+from .tables import CRASHED_ID, Array, IntMap, find_slot, pair_key
 
 if TYPE_CHECKING:
     from .reduced_search import ReducedSearch
@@ -36,24 +36,29 @@ def find_receipts(space: StateSpace, locals_: Array, packets: Array) -> Array:
 
     A receipt that is not computed yet gives NOT_COMPUTED.
     """
-    steps = np.full(len(packets), NOT_COMPUTED, np.int64)
-    look_up_pairs(locals_.astype(np.int64), packets.astype(np.int64), space.known_steps, steps)
-    return steps
+    return _look_up(space.known_steps, locals_, packets)
+
+
+def _look_up(table: IntMap, first: Array, second: Array) -> Array:
+    values = np.full(len(first), NOT_COMPUTED, np.int64)
+    look_up_pairs(first.astype(np.int64), second.astype(np.int64), table, values)
+    return values
 
 
 @kernel
-def look_up_pairs(locals, packets, known_steps, steps):  # type: ignore[no-untyped-def]
-    """Write the known receipts of (local state, packet) pairs into `steps`."""
-    for index in range(len(steps)):
-        place = find_slot(known_steps.keys, pair_key(locals[index], packets[index]))
-        if known_steps.keys[place] != np.uint64(0):
-            steps[index] = known_steps.values[place]
+def look_up_pairs(first, second, table, values):  # type: ignore[no-untyped-def]
+    """Write into `values` what the map `table` has for each pair of numbers."""
+    for index in range(len(values)):
+        place = find_slot(table.keys, pair_key(first[index], second[index]))
+        if table.keys[place] != np.uint64(0):
+            values[index] = table.values[place]
 
 
 def mark_unstable_receipts(search: ReducedSearch) -> bool:
     """Mark the unstable receipts in `search.uses`, and return whether the finished round has absorbed one.
 
-    The result means nothing if the search has been interrupted meanwhile.
+    The result means nothing if the search has been interrupted meanwhile. Raises ModelError or PropertyError if the
+    step of such a receipt cannot be built or checked; the state space is then useless.
     """
     space, uses = search.space, search.uses
     taken, absorbed = np.flatnonzero(uses.how & TAKEN), np.flatnonzero(uses.how & ABSORBED)
@@ -122,12 +127,17 @@ def _compute_replies(search: ReducedSearch, locals_: Array, packets: Array) -> A
     space = search.space
     models = space.locals.model[locals_]
     new = np.flatnonzero((find_receipts(space, locals_, packets) == NOT_COMPUTED) & (models != CRASHED_ID))
-    calls = list(zip(models[new].tolist(), space.packets.copy[packets[new]].tolist(), strict=True))
-    executed = _list_marks(space)
+    copies = space.packets.copy[packets[new]]
+    is_safe = _look_up(space.receive_cache, models[new], copies) != NOT_COMPUTED
+    calls, executed = (
+        list(zip(models[new][~is_safe].tolist(), copies[~is_safe].tolist(), strict=True)),
+        _list_marks(space),
+    )
     is_harmless = {
         call: not search.watch.is_interrupted() and _is_harmless(space, *call, executed) for call in sorted(set(calls))
     }
-    new = new[np.array([is_harmless[call] for call in calls], bool)]
+    is_safe[~is_safe] = [is_harmless[call] for call in calls]
+    new = new[is_safe]
     if len(new):
         missing = space.new_missing(len(new), 1)
         missing.pairs[: len(new)], missing.pair_count[0] = np.stack([locals_[new], packets[new]], axis=1), len(new)
@@ -155,4 +165,5 @@ def _is_harmless(space: StateSpace, model: int, copy: int, executed: set[int]) -
             return False
         if len(steps) != 1 or steps[0].delivered or len(steps[0].packets) > 1 or not _list_marks(space) <= executed:
             return False
-    return bool(freeze(steps[0].state) == freeze(space.model.states[model]))
+    before = space.model.states[model]
+    return steps[0].state is before or bool(freeze(steps[0].state) == freeze(before))

@@ -14,6 +14,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import is_global
 from precede.checker.core.result import Schedule
+from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.stop_reason import Stopped
 from precede.models import Model
 from .idle_receipts import find_receipts, mark_unstable_receipts
@@ -75,8 +76,12 @@ class ReducedSearch(Search):
                     self.max_replies = 0
                     continue
                 return
-            if not mark_unstable_receipts(self):
-                break
+            try:
+                if not mark_unstable_receipts(self):
+                    break
+            except (ModelError, PropertyError):  # on a step that may be in no run: the full search finds out
+                self.watch.reason = NOTHING_REDUCED
+                return
         else:
             self.max_replies = -1
             if not self._search_round():
