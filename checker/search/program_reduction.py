@@ -28,7 +28,7 @@ from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.system import ImpossibleStep
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import ModelError
-from precede.checker.support.stop_reason import INTERRUPTED, StopReason
+from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY, StopReason
 from .explicit.explore import explore
 from .explicit.input_sequences import EndlessInputs, find_input_sequences
 from .explicit.reduced_search import NOTHING_REDUCED
@@ -40,6 +40,7 @@ MAX_GUESSED_STATES = 10_000_000
 """A guess is given up after this many global states: a wrong one may have infinitely many."""
 MANY_SEQUENCES = 3_000_000
 """The user is warned before the program is tested on more input sequences than this."""
+USER_STOPS = (StopReason.TIME_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT)
 VIOLATION_FOUND = "a violation was found; --engine states goes on to decide the other properties"
 
 
@@ -108,9 +109,9 @@ class Guesser:
                 break
         problem.calls.forwards |= calls.forwards
         if real := [p for p in result.properties if self._is_real_violation(p)]:
-            stopped = result.stopped if result.stop_reason not in (None, StopReason.OTHER) else VIOLATION_FOUND
+            stopped = result.stopped if result.stop_reason in USER_STOPS else VIOLATION_FOUND
             return _leave_open(result, stopped, real)
-        if result.stop_reason in (StopReason.TIME_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT):
+        if result.stop_reason in USER_STOPS:
             return _leave_open(result, result.stopped, [])
         if not result.complete or result.verdict == "violated" or control.CLOCK in model.answers.remarks:
             return None
@@ -118,12 +119,14 @@ class Guesser:
             sequences = None
             try:
                 sequences = self._test_guess(model, calls, watch)
+            except MemoryError:
+                watch.reason = OUT_OF_MEMORY
             except Aborted:
                 watch.reason = watch.reason or INTERRUPTED
             watch.finished = True
         if watch.reason is not None:
             stopped = watch.reason + ", while the program was tested on all orders of its inputs"
-            return None if stopped.reason is StopReason.STATE_LIMIT else _leave_open(result, stopped, [])
+            return _leave_open(result, stopped, []) if stopped.reason in USER_STOPS else None
         if sequences is None:
             return None
         note = f"states that seemed alike were searched as one, and were alike on all {sequences:,} sequences of inputs"

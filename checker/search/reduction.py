@@ -39,8 +39,10 @@ def search_states(problem: Problem, run: RunStates, first: Result | None = None)
     `first` is the result of a full search that has reached its limit on states, if there was one.
     """
     if first is None:
-        first = run(problem, FULL_SEARCH_STATES if may_reduce(problem) else None)
-        if first.stop_reason is not StopReason.STATE_LIMIT or not may_reduce(problem):
+        if not may_reduce(problem):
+            return run(problem, None)
+        first = run(replace(problem, search=SearchOptions("states", keep="probe")), FULL_SEARCH_STATES)
+        if first.stop_reason is not StopReason.STATE_LIMIT:
             return first
     problem.calls.forget_marks()
     if may_reduce(problem):

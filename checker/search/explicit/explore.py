@@ -42,7 +42,7 @@ from .process_symmetry import SymmetrySearch
 from .property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .random_walks import RandomWalks
 from .reduced_cycles import is_acyclic
-from .reduced_search import ReducedSearch
+from .reduced_search import ProbingSearch, ReducedSearch
 from .search import CycleFinder, Search, record_early_stop
 from .state_space import StateSpace, retry_with_forwarding
 from .tables import Array
@@ -52,6 +52,7 @@ SEARCH_BY_STORAGE: dict[str, type[Search]] = {
     "fingerprints": HashCompactionSearch,
     "orbits": SymmetrySearch,
     "reduced": ReducedSearch,
+    "probe": ProbingSearch,
 }
 OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
 MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
@@ -81,7 +82,7 @@ def explore(
     `search` is bfs (gives shortest counterexamples), dfs or random (`walks` walks, chosen by `seed`). `keep` says what
     bfs stores: rows (whole state vectors), fingerprints (64-bit hashes) or orbits (one hash for all states that differ
     only by a permutation of processes; `require_symmetric_problem` says when that is allowed). With "reduced" it
-    stores the rows of a partial-order reduction (see `allows_reduction`).
+    stores the rows of a partial-order reduction (see `allows_reduction`); for "probe" see `ProbingSearch`.
 
     Raises UsageError for options that do not apply, and ModelError or PropertyError if the model or a user's property
     fails. After a limit, Ctrl-C or lack of memory the result is incomplete and contains everything found so far.

@@ -8,15 +8,19 @@ treats those receipts as ordinary steps. Every stored state is reachable. docs/i
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import is_global
 from precede.checker.core.result import Schedule
-from precede.checker.support.errors import ModelError, PropertyError
+from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
 from precede.checker.support.stop_reason import Stopped
 from precede.models import Model
+from .breadth_first import BreadthFirstSearch
+from .enabled_actions import MissingSteps, SystemConfig
 from .idle_receipts import find_receipts, mark_unstable_receipts
 from .local_checks import DEADLOCK
 from .property_monitors import Properties
@@ -52,6 +56,41 @@ def allows_reduction(calls: ModelCalls, bounds: Bounds, properties: Properties) 
     return not any(map(is_global, properties)) and (any(bounds.faults) or not calls.model.direct)
 
 
+def defers_faults(system: SystemConfig) -> bool:
+    """Return whether there are faults that the reduced search defers."""
+    return not system.queued and system.losses + system.duplicates > 0
+
+
+def count_allowed_replies(system: SystemConfig) -> int:
+    """Return the most packets that an absorbed receipt may transmit. A queue or a crash makes their time matter."""
+    return 0 if system.queued or system.crashes else 1
+
+
+class ProbingSearch(BreadthFirstSearch):
+    """A full search whose limit on states applies only once it has met something that the reduction could save."""
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self._limits = self.watch.limits
+        if not defers_faults(self.space.system):
+            self.watch.limits = replace(self._limits, states=None)
+        super().run()
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute the missing local steps, and look for idle receipts among them; return False if interrupted."""
+        if not super().compute_missing(missing):
+            return False
+        if self.watch.limits is not self._limits:
+            table, (locals_, packets) = self.space.steps, missing.pairs[: missing.pair_count[0]].T
+            steps = find_receipts(self.space, locals_, packets)
+            locals_, steps = locals_[steps >= 0], steps[steps >= 0]
+            if np.any(
+                (table.next[steps] == locals_) & (table.length[steps] <= count_allowed_replies(self.space.system))
+            ):
+                self.watch.limits = self._limits
+        return True
+
+
 class ReducedSearch(Search):
     """A breadth-first search of the reduced state graph, on one thread. It does not apply to scenarios.
 
@@ -68,8 +107,7 @@ class ReducedSearch(Search):
         self.workers = (self.new_buffers(1),)
         self.uses = StepUses(np.zeros(0, np.uint8), np.zeros(0, np.int32), np.zeros(0, np.int32), np.zeros(1, np.int64))
         self._paths: dict[int, tuple[list[int], int, Array]] = {}
-        system = self.space.system
-        self.max_replies = 0 if system.queued or system.crashes else 1
+        self.max_replies = count_allowed_replies(self.space.system)
         for _ in range(MAX_ROUNDS):
             if not self._search_round():
                 if self.rules.is_endless[0]:
@@ -79,6 +117,8 @@ class ReducedSearch(Search):
             try:
                 if not mark_unstable_receipts(self):
                     break
+            except ImpureModel:
+                raise
             except (ModelError, PropertyError):  # on a step that may be in no run: the full search finds out
                 self.watch.reason = NOTHING_REDUCED
                 return
@@ -123,8 +163,7 @@ class ReducedSearch(Search):
         return True
 
     def _has_reduced(self) -> bool:
-        system = self.space.system
-        return bool((not system.queued and system.losses + system.duplicates) or np.any(self.uses.how & ABSORBED))
+        return defers_faults(self.space.system) or bool(np.any(self.uses.how & ABSORBED))
 
     def _expand_block(self, waiting: Array) -> bool:
         """Expand these states, and compute the local steps that they need. Return False if that was stopped."""
