@@ -58,8 +58,8 @@ def test_only_the_counts_of_global_states_differ_from_the_full_search():
     "options",
     [
         HYBRID | {"channel": "fifo"},
-        HYBRID | {"channel": "fifo-delivery", "duplicate": 1},
-        HYBRID | {"crash": 1},
+        HYBRID | {"channel": "fifo-delivery", "duplicate": 1, "processes": 2},
+        HYBRID | {"crash": 1, "processes": 2},
         HYBRID | {"lose": 0, "crash": 1, "restart": 1, "processes": 2},
         HYBRID | {"lose": 0, "duplicate": 2, "reading": "HB-2b"},
         {"model": "birman-joseph-stable", "sends": 1, "lose": 2},

@@ -81,6 +81,7 @@ def mark_unstable_receipts(search: ReducedSearch) -> bool:
                 tested[after] |= own
         locals_, receipts = _flatten(wanted)
         is_idle = _compute_replies(search, locals_, receipts >> 32) == receipts & 0xFFFFFFFF
+        is_idle |= space.locals.model[locals_] == CRASHED_ID  # no reply is absorbed while a crash can follow
         stable = _group(locals_[is_idle], receipts[is_idle])
         for local, own in _group(locals_[~is_idle], receipts[~is_idle]).items():
             unstable[local] |= own
@@ -123,7 +124,7 @@ def _find_replies(search: ReducedSearch, locals_: Array, steps: Array) -> Array:
 
 
 def _compute_replies(search: ReducedSearch, locals_: Array, packets: Array) -> Array:
-    """Like `_find_replies`, for receipts that may not be computed yet. A crashed process counts as idle."""
+    """Like `_find_replies`, for receipts that may not be computed yet."""
     space = search.space
     models = space.locals.model[locals_]
     new = np.flatnonzero((find_receipts(space, locals_, packets) == NOT_COMPUTED) & (models != CRASHED_ID))
@@ -143,7 +144,7 @@ def _compute_replies(search: ReducedSearch, locals_: Array, packets: Array) -> A
         missing.pairs[: len(new)], missing.pair_count[0] = np.stack([locals_[new], packets[new]], axis=1), len(new)
         if not search.compute_missing(missing):
             return np.full(len(locals_), NOT_IDLE)
-    return np.where(models == CRASHED_ID, 0, _find_replies(search, locals_, find_receipts(space, locals_, packets)))
+    return _find_replies(search, locals_, find_receipts(space, locals_, packets))
 
 
 def _list_marks(space: StateSpace) -> set[int]:

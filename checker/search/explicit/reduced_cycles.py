@@ -69,5 +69,5 @@ def has_fair_component(space: StateSpace, uses: StepUses, edges: StepEdges, stat
     is_internal = (first >= 0) & (np.searchsorted(last, first) == np.searchsorted(last, step))
     is_forced = is_internal & (space.steps.flags[step] & OPTIONAL == 0)
     duty = np.where(step < 0, 0, np.where(is_forced, -1 - space.pasts.owner[space.locals.past[local]], packet))
-    losses = 0 if space.system.queued else space.system.losses
+    losses = space.system.losses
     return bool(find_fair_components(component, source, component[source] == component[target], duty, losses))

@@ -27,6 +27,7 @@ from .property_monitors import Properties
 from .reduced_cycles import has_fair_component, may_have_cycle
 from .reduced_successors import (
     ABSORBED,
+    CRASHES,
     NO_EDGES,
     UNDELIVERED_EDGES,
     UNSTABLE,
@@ -58,12 +59,12 @@ def allows_reduction(calls: ModelCalls, bounds: Bounds, properties: Properties) 
 
 def defers_faults(system: SystemConfig) -> bool:
     """Return whether there are faults that the reduced search defers."""
-    return not system.queued and system.losses + system.duplicates > 0
+    return system.losses > 0 or (system.duplicates > 0 and not system.queued)
 
 
 def count_allowed_replies(system: SystemConfig) -> int:
-    """Return the most packets that an absorbed receipt may transmit. A queue or a crash makes their time matter."""
-    return 0 if system.queued or system.crashes else 1
+    """Return the most packets that an absorbed receipt may transmit. In a queue, their order matters."""
+    return 0 if system.queued else 1
 
 
 class ProbingSearch(BreadthFirstSearch):
@@ -241,7 +242,9 @@ class ReducedSearch(Search):
 
         for action in path:
             take_reduced(action)
-            while idle := [place for place, step in list_receipts() if step in absorbed]:
+            may_crash = system.crashes and self.decoder.decode_full_state(row).faults[CRASHES] < system.crashes
+            allowed = absorbed[self.space.steps.length[absorbed] == 0] if may_crash else absorbed
+            while idle := [place for place, step in list_receipts() if step in allowed]:
                 take(idle[0])
         if last >= 0:
             take_reduced(last)

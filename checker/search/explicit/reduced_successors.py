@@ -1,8 +1,9 @@
 """Kernels of the reduced search: they expand a state, and take the idle receipts of each successor at once.
 
 A receipt is *idle* if it leaves its process unchanged, and transmits at most one packet. To *absorb* a packet is to
-take its idle receipt without storing the state before it. On unordered channels, faults are *deferred*: a packet is
-duplicated only as it is received, and lost only to make a state stuck. docs/internals/reduction.md has the argument.
+take its idle receipt without storing the state before it. Faults are *deferred*: a packet is lost only to unblock
+its queue or to make a state stuck, and on an unordered channel it is duplicated only as it is received.
+docs/internals/reduction.md has the argument.
 
 State vectors (`row`), actions and tables are those of `successors`, with one difference: the action that duplicates a
 packet of an unordered channel also receives it.
@@ -90,6 +91,9 @@ def find_receipt(local, packet, known_steps, missing):
 def absorb(row, system, rules, uses, packets, steps, known_steps, local_packets, missing):
     """Take idle receipts in `row` until none is enabled. Return False if a receipt is not computed yet."""
     index, blocked, chain, is_known = system.head, -1, 0, True
+    max_replies = rules.max_replies
+    if system.crashes > 0 and faults_used(row, system, CRASHES) < system.crashes:  # which could prevent the reply
+        max_replies = min(max_replies, 0)
     while index < len(row) and row[index] != 0:
         packet = row[index]
         process = packets.to[packet]
@@ -99,7 +103,7 @@ def absorb(row, system, rules, uses, packets, steps, known_steps, local_packets,
             step >= 0
             and steps.next[step] == row[process]
             and steps.alternative[step] < 0
-            and steps.length[step] <= rules.max_replies
+            and steps.length[step] <= max_replies
             and steps.flags[step] & rules.bits == 0
             and uses.how[step] & UNSTABLE == 0
             and process != rules.watched
@@ -162,6 +166,13 @@ def list_move(moves, count, place, step, process, index, fault):
 
 
 @kernel
+def is_followed(row, count, index, system, packets):
+    """Return whether the packet at `index`, of `count` in transit, has another behind it in its channel."""
+    place = system.head + index
+    return index + 1 < count and packets.channel[row[place + 1]] == packets.channel[row[place]]
+
+
+@kernel
 def list_moves(row, count, system, locals, packets, send_steps, missing, scratch, moves):
     """Write the enabled actions of a state into `moves`, and return their number; -1 if local steps are missing."""
     n, total, sent, is_known = system.processes, 0, 0, True
@@ -202,8 +213,10 @@ def list_moves(row, count, system, locals, packets, send_steps, missing, scratch
             total = list_move(moves, total, place + 1, step, process, index, DUPLICATES)
         if may_duplicate and system.queued and not is_repeated(row, system, packets, index):
             total = list_move(moves, total, place + 1, -1, process, index, DUPLICATES)
-        if may_lose:
-            total = list_move(moves, total, place + 2, -1, process, index, LOSSES)
+        if may_lose and is_followed(row, count, index, system, packets):
+            is_first = index == 0 or not is_followed(row, count, index - 1, system, packets)
+            if scratch.allowed[index] or (is_first and system.channel == FIFO_DELIVERY):
+                total = list_move(moves, total, place + 2, -1, process, index, LOSSES)
     return total if is_known else -1
 
 
@@ -215,11 +228,13 @@ def can_get_stuck(row, count, system, locals, packets, steps, scratch):
         step = locals.internal[row[process]]
         if step >= 0 and steps.flags[step] & OPTIONAL == 0:  # optional steps come last
             return False
-    spare = 0 if system.queued else system.losses
+    spare = system.losses - (faults_used(row, system, LOSSES) if system.losses > 0 else 0)
     for index in range(count):
         if scratch.allowed[index] or (not system.queued and scratch.status[index] >= 0):
             spare -= 1
             if spare < 0 or packets.channel[row[system.head + index]] >= n * n:
+                return False
+            if system.queued and is_followed(row, count, index, system, packets):  # its loss is a transition
                 return False
     return True
 
