@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from forced_workers import force_workers
 from precede import check
 from precede.checker.core import model_calls
 from precede.checker.core.bounds import Bounds
@@ -45,6 +46,16 @@ class Mine(Model):
     def send(self, state, message): return None
     def receive(self, state, packet): return None
     def internal(self, state): return Step(compute(self, *state))
+"""
+HEARD = """
+from precede.models import Model, Packet, Step
+
+class Heard(Model):
+    def start(self, me, processes): return frozenset()
+    def send(self, state, m): return Step(state, [Packet(m.sender, d, m, state) for d in sorted(m.dests)])
+    def receive(self, state, p):
+        first = next(iter(state)) if len(state) == 2 and p.message.number == 2 and p.control else 0
+        return Step(state | p.control | {p.sender + first * 10}, delivered=[p.message])
 """
 EARLY, LATE = (frozenset({1}), False), (frozenset({1, 2, 3}), True)
 
@@ -168,6 +179,10 @@ IMPURE = {
     "a closure": ("def g(n):\n    def f(x):\n        nonlocal n\n        n += x\n        return n\n    return f\n"
                   "f = g(0)", "f(late)"),
     "an iterator": ("C = itertools.count()", "next(C) if late else 0"),
+    "a cache": ("@functools.cache\ndef f(x): return [] if x else ()", "late and (f(1).append(1) or len(f(1)))"),
+    "a bound method": ("LOG = [0] * 200\nadd = LOG.append", "late and (add(1) or len(LOG))"),
+    "a count of instances": ("class C:\n    n = 0\n    def __new__(cls):\n        cls.n += 1\n        return cls.n",
+                             "late and C()"),
     "a bounded cache": ("@functools.lru_cache\ndef f(): return []", "f().extend([1] * late)\nreturn len(f())"),
     "a default factory": ("@dataclass(frozen=True)\nclass C:\n    t: int = field(default_factory=time.monotonic_ns)",
                           "C() if late else 0"),
@@ -224,6 +239,22 @@ def test_a_late_error_has_its_usual_message(body: str, says: str, tmp_path: Path
 def test_a_global_that_enters_a_state_late_stays_that_object(sentinel: str, tmp_path: Path) -> None:
     calls = after_early_calls("NOTHING if late else S is NOTHING", tmp_path, f"class Box: pass\nNOTHING = {sentinel}")
     assert calls.internal(1, (calls.internal(1, LATE)[0].state, False))[0].state is True
+
+
+def test_a_cache_of_immutable_results_needs_no_repetitions(tmp_path: Path) -> None:
+    body = "out = [[]]\nout[0].append(double(late))\nreturn out"
+    calls = after_early_calls(body, tmp_path, "@functools.cache\ndef double(x): return 2 * x, 0")
+    assert count_repetitions(calls, LATE) == 0
+
+
+@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.sweep)])
+def test_workers_make_single_calls_and_find_a_late_use_of_order(start: str, tmp_path: Path, monkeypatch) -> None:
+    (file := tmp_path / "heard.py").write_text(HEARD)
+    monkeypatch.setattr(model_calls, "FULLY_CHECKED_CALLS", 5)
+    log = force_workers(monkeypatch, start, block_size=64)
+    with pytest.raises(ModelError, match="iteration order of a set"):
+        check(f"{file}:Heard", sends=3, property="Delivery")
+    assert log.merged
 
 
 def test_late_output_goes_to_standard_error(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

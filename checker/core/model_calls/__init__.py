@@ -36,7 +36,7 @@ from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, f
 from ..result import LabelCount
 from .contract import ContractChecker
 from .hidden_state import Call, HiddenStateDetector, find_label_owners
-from .order_probes import seen
+from .order_probes import OTHER_ORDER, seen
 from .reachable import NotAnalysable
 from .set_order import (
     CANONICAL,
@@ -330,7 +330,7 @@ class ModelCalls(ContractChecker):
             validated = validate(result, *arguments)
             flags = bytes(marks)
             counts[flags] = counts.get(flags, 0) + 1
-            if single and seen[0]:
+            if single and seen[0] and (seen[0] != OTHER_ORDER or self._fills_dict_from_set):
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
                 marks[:] = flags
             return validated

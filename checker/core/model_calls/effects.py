@@ -73,7 +73,7 @@ class Scope:
         if not isinstance(node, ast.Name) or node.id not in self.bindings or self._is_captured(node):
             return False
         arguments, bindings = self.node.args.args, self.bindings[node.id]
-        if self.function.__name__ in CONSTRUCTORS and arguments and bindings == arguments[:1]:
+        if self.function.__name__ in ("__init__", "__post_init__") and arguments and bindings == arguments[:1]:
             return True
         values = [assigned_value(binding) for binding in bindings if not isinstance(binding, ast.AugAssign)]
         new = _DISPLAYS | ast.Constant | ast.Tuple
@@ -97,7 +97,7 @@ class Effects:
     def __init__(self, reachable: ReachableObjects) -> None:
         self.scopes = [*{id(source.function): Scope(source) for source in reachable.functions}.values()]
         self.function_names = {scope.function.__name__ for scope in self.scopes}
-        self.assigns_attributes = False
+        self.assigns_attributes = "__new__" in self.function_names  # it may return an old object
         """Whether the code assigns a global, or an attribute outside the constructor of its object."""
         for scope in self.scopes:
             for node in scope.nodes:
@@ -228,8 +228,11 @@ def _is_change(scope: Scope, node: ast.AST, ignores_fresh: bool) -> bool:
     if isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load):
         return not scope.is_fresh(node.value)
     if isinstance(node, ast.Name | ast.Attribute) and callable(value := scope.resolve(node)):
-        is_in_place = module_name(value).removeprefix("_") in ("heapq", "operator")
-        return is_in_place or value is next or getattr(value, "__name__", "").startswith("insort")
+        name = getattr(value, "__name__", "")
+        if isinstance(value, type) or (isinstance(value, FunctionType) and not is_library(value)):
+            return False
+        is_in_place = module_name(value).removeprefix("_") in ("heapq", "operator") or name.startswith("insort")
+        return is_in_place or name in CHANGING_METHODS or name in ("", "getattr", "next")
     if isinstance(node, ast.Attribute):
         return node.attr in CHANGING_METHODS and not (ignores_fresh and scope.is_fresh(node.value))
     return isinstance(node, ast.Global | ast.Nonlocal)

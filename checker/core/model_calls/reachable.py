@@ -77,7 +77,8 @@ class ReachableObjects:
         """The attributes of modules, classes, functions and objects that outlive a call, by address."""
         self.library: list[Any] = []
         """The classes, functions and modules of Python that the model names."""
-        self.has_caches = False
+        self.caches: list[Any] = []
+        """The functions under `functools.cache` or `lru_cache`."""
         self._names: set[str] = set()
         self._modules: list[ModuleType] = []
         self._files: dict[int, tuple[ast.Module, list[CodeType]]] = {}
@@ -102,7 +103,7 @@ class ReachableObjects:
         elif kind is FunctionType:
             yield from self._visit_function(value)
         elif kind is type(cache(len)):
-            self.has_caches = True
+            self.caches.append(value)
             yield value.__wrapped__
         elif kind is BuiltinFunctionType and not isinstance(value.__self__, ModuleType):
             yield value.__self__

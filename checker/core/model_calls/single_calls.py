@@ -11,6 +11,7 @@ import weakref
 from collections.abc import Callable, Iterator
 from copy import copy
 from enum import Enum
+from itertools import islice
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -19,6 +20,7 @@ from ..bytecode import original_code
 from ..identity import Shape, clear_form_cache, count_changeable, freeze, held_code, remember_form, shape_of
 from ..loading.user_code import redirect_stdout_to_stderr, user_code_lock
 from .effects import Effects
+from .hidden_state import cache_table
 from .layouts import Layouts
 from .order_probes import ADDRESS, LOOSE_MADE, OTHER_ORDER, SET_ORDER, ordered, seen
 from .probe_insertion import compile_with_probes
@@ -83,14 +85,17 @@ class SingleCaller:
         self._pure, self._model = pure, pure.model
         reachable = ReachableObjects(pure.model)
         effects = Effects(reachable)
-        if reachable.has_caches and effects.changes_values:
-            raise NotAnalysable("a cache, whose results the model may change")
+        may_change = effects.changes_values or effects.has_default_dicts
+        if may_change and any(function.cache_info().maxsize is not None for function in reachable.caches):
+            raise NotAnalysable("a bounded cache, whose results the model may change")
+        self._caches = [*map(cache_table, reachable.caches)] if may_change else []
+        self._cache_sizes = [0] * len(self._caches)
         value_classes = [cls for cls in reachable.classes if not issubclass(cls, Model | Enum | type)]
         for cls in value_classes if effects.assigns_attributes else ():
             if shape_of(cls).may_change and not shape_of(cls).is_mutable and not is_frozen_dataclass(cls):
                 raise NotAnalysable(f"{cls.__name__}, which is not copied but can have attributes")
-        may_change = effects.changes_values or effects.has_default_dicts
-        self._live = [*reachable.containers] if may_change else []
+        is_small = sum(map(len, reachable.containers)) < 100
+        self._live = [*reachable.containers] if may_change or is_small else []
         self._dicts = [value for value in self._live if isinstance(value, dict)]
         self._saved = [*map(copy, self._live)]
         self._saved_keys = [*map(list, self._dicts)]
@@ -132,11 +137,21 @@ class SingleCaller:
             result = self._snapshot_result(method, result)
         if self._live != self._saved or (self._dicts and [*map(list, self._dicts)] != self._saved_keys):
             raise VariableChanged
+        if self._caches and [*map(len, self._caches)] != self._cache_sizes:
+            self._require_immutable_cached_results()
         if len(held_code) != self._held_code:  # a function in a state would have two versions
             if not self._replaced_code.isdisjoint(held_code):
                 raise VariableChanged
             self._held_code = len(held_code)
         return result
+
+    def _require_immutable_cached_results(self) -> None:
+        """Raise VariableChanged if a cache has a new result that later calls could change."""
+        for table, size in zip(self._caches, self._cache_sizes, strict=True):
+            new = islice(reversed(table.values()), len(table) - size if len(table) >= size else None)
+            if not all(is_plain(result) or not count_changeable(result)[0] for result in new):
+                raise VariableChanged
+        self._cache_sizes = [*map(len, self._caches)]
 
     def may_depend_on_sets(self) -> bool:
         """Return whether the last call has used the order of a set, or may have returned a dict in such an order."""
@@ -180,14 +195,14 @@ class SingleCaller:
             if type(result) is Step:
                 if self._hashable_is_safe and not self._pure.is_mutable and _is_hashable_step(result):
                     return result
-                return self._snapshot_step(method, result)
+                return self._snapshot_step(method, result, is_only=True)
             return self._pure.snapshot_result(method, ordered(result), self._snapshot_step)
         if method.endswith("_facts"):  # a generator must run now, while its code is watched
             return [*result] if type(result) is not frozenset and isinstance(result, Iterator) else result
         return self._pure.snapshot_result(method, result, self._snapshot_step)
 
-    def _snapshot_step(self, method: str, step: Any) -> Any:
-        """Return a snapshot of a step. Computing the canonical forms inspects it, and saves the search that work."""
+    def _snapshot_step(self, method: str, step: Any, is_only: bool = False) -> Any:
+        """Return a snapshot of a step. The state of a call's only step is not copied: no code can reach it any more."""
         if type(step) is not Step:
             for part in step if isinstance(step, tuple) else ():
                 ordered(part)
@@ -209,13 +224,13 @@ class SingleCaller:
                 return step if is_normal else _new_tuple(Step, (state, packets, delivered, depends_on, name))
         if packets:
             packets = tuple([self._snapshot(method, packet, "packet") for packet in packets])
-        return _new_tuple(Step, (self._snapshot(method, state, "state"), packets, delivered, depends_on, name))
+        return _new_tuple(Step, (self._snapshot(method, state, "state", is_only), packets, delivered, depends_on, name))
 
-    def _snapshot(self, method: str, value: Any, name: str) -> Any:
+    def _snapshot(self, method: str, value: Any, name: str, is_unreachable: bool = False) -> Any:
         if (match := self._layouts.match(value)) is None:
             return value if is_plain(value) else self._pure.snapshot(method, value, name)
         self._pure.is_mutable = True
-        remember_form(snapshot := match[0].copy(value), match[1])
+        remember_form(snapshot := value if is_unreachable else match[0].copy(value), match[1])
         return snapshot
 
 
