@@ -340,10 +340,10 @@ class ModelCalls(ContractChecker):
     ) -> Any:
         """Repeat a single call if its probes have seen an order or an address. Return the result to use."""
         sets, addresses = single.may_depend_on_sets(), single.may_depend_on_addresses()
-        dicts = self._fills_dict_from_set and single.may_depend_on_dicts()
+        dicts = bool(self._fills_dict_from_set) and single.may_depend_on_dicts()
         if sets and self._traits_of(arguments) & HAS_SETS:
             result = self._test_set_orders(Call(method, validate, arguments, result))
-            dicts = self._fills_dict_from_set
+            dicts = bool(self._fills_dict_from_set)
         elif addresses:
             self._require_same_result(Call(method, validate, arguments, result))
         if dicts:

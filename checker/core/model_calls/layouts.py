@@ -49,14 +49,16 @@ class Layouts:
         for layout in recent:
             if (form := layout.form(value)) is not None:
                 return layout, form
+        sizes: list[int] = []
         try:
-            tree = _find_tree(value, count(), sizes := [])
+            tree = _find_tree(value, count(), sizes)
         except (_NoLayout, RecursionError):
             return None
         if tree is None or (tree not in self._by_tree and len(self._by_tree) >= MAX_LAYOUTS):
             return None
-        if (layout := self._by_tree.get(tree)) is None:
-            layout = self._by_tree[tree] = _Generator(tree, sizes, self._variables).layout
+        if tree not in self._by_tree:
+            self._by_tree[tree] = _Generator(tree, sizes, self._variables).layout
+        layout = self._by_tree[tree]
         if (form := layout.form(value)) is None:
             return None
         self._recent[type(value)] = [layout, *recent][:TRIED_LAYOUTS]
@@ -88,7 +90,7 @@ def _find_tree(value: Any, objects: count[int], sizes: list[int]) -> Tree:
 
 def _has_plain_attributes(value: Any) -> bool:
     """Return whether an object consists of its `__dict__`, and assigning an attribute runs no code."""
-    kind = type(value)
+    kind: Any = type(value)
     if not kind.__dictoffset__ or slots_of(kind) or any(base.__module__ == "builtins" for base in kind.__mro__[:-1]):
         return False
     if kind.__setattr__ is not object.__setattr__ or kind.__getattribute__ is not object.__getattribute__:
@@ -167,7 +169,7 @@ class _Generator:
             return f"({shape}, {forms})", f"new_tuple({self._constant(kind)}, ({copies}))"
         return f"({shape}, {forms})", f"[{copies}]" if kind is list else f"{shape}.build([{copies}])"
 
-    def _visit_flat(self, kind: type, shape: str, name: str) -> str:
+    def _visit_flat(self, kind: Any, shape: str, name: str) -> str:
         """Write the statements that freeze a list, dict or set of immutable items; return the variable of its form."""
         items = {list: f"*{name}", dict: f"*flatten({name}.items())", set: f"frozenset({name})"}[kind]
         parts = f"referents({name})" if kind is dict else name

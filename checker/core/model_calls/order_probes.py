@@ -36,7 +36,7 @@ OPAQUE_CALLS = UNORDERED_METHODS | {
 }  # fmt: skip
 """The names of the library's functions and methods that do not depend on the order of their arguments' items."""
 
-_ordered_types: set[type] = {tuple, list, deque, zip, enumerate, map, filter, reversed, *SCALAR_TYPES - {type}}
+_ordered_types: set[Any] = {tuple, list, deque, zip, enumerate, map, filter, reversed, *SCALAR_TYPES - {type}}
 _all_atomic = ATOMIC_TYPES.issuperset
 
 

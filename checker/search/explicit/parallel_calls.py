@@ -23,7 +23,6 @@ import numpy as np
 from precede.checker.core.limits import GRACE_SECONDS, Aborted, active_monitor
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.hidden_state import Snapshot, find_variables
-from precede.checker.core.model_calls.single_calls import remove_patch
 from precede.checker.core.value_keys import UnknownTag
 from precede.checker.support.errors import ImpureModel
 from precede.checker.support.portable import can_fork, current_memory
@@ -277,7 +276,6 @@ class ParallelCaller:
         space, calls = self._space, self._space.calls
         arguments = space.bounds, space.scenario, space.model.check_facts
         setup = calls.loaded, calls.bounds, calls.is_mutable, type(space), arguments, space.tracks_delivery_order
-        remove_patch()  # the workers analyse the model's own code
         try:
             remove_patch()  # the worker inserts its own probes
             reachable = [value for _, value in find_variables(calls.model).values()]
