@@ -55,7 +55,7 @@ class ValueTable(Sequence[Value]):
         """The table starts with the values of `keys`. Unless it `keeps` the values, `intern` stores only their keys."""
         self._encode, self._decode, self._keeps = encode, codec.decode, keeps
         self.keys = list(keys)
-        self._values: list[Value] = [_ENCODED] * len(keys)
+        self._values: list[Any] = [_ENCODED] * len(keys)
         self._numbers = dict(zip(keys, range(len(keys)), strict=True))
 
     def __len__(self) -> int:

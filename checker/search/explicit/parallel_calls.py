@@ -16,22 +16,23 @@ from collections import Counter, deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import numpy as np
 
+from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import GRACE_SECONDS, Aborted, active_monitor
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.hidden_state import Snapshot, find_variables
+from precede.checker.core.scenario import Scenario
 from precede.checker.core.value_keys import UnknownTag
 from precede.checker.support.errors import ImpureModel
 from precede.checker.support.portable import can_fork, current_memory
-from .call_results import ResultBlock
+from .call_results import ResultBlock, ResultStore
 from .tables import Array
 
 if TYPE_CHECKING:
     from precede.checker.support.process_pool import Handler, ProcessPool, Task
-    from .state_space import StateSpace
 
 RECEIVE, SEND, INTERNAL_CALL, FACTS = range(4)
 """The kinds of call. A request begins with a model state; for RECEIVE and FACTS a copy follows (-1: none)."""
@@ -40,8 +41,8 @@ FORK_SECONDS, SPAWN_SECONDS = 0.02, 1.0
 """Workers start when the calls so far have taken this long: for each forked worker, or for all spawned ones."""
 MIN_SHARED_SECONDS = 0.001
 """A batch that takes less time is not shared."""
-BLOCK_SECONDS = 0.04
-MAX_BLOCK_SIZE = 4096
+BLOCK_SECONDS = 0.02
+MAX_BLOCK_SIZE = 2048
 FIRST_BLOCK_SIZE = 64
 MAX_FORK_BYTES = 500 << 20
 """A larger process spawns its workers if it can: forked ones would keep a copy of every page that it changes."""
@@ -58,6 +59,19 @@ Meanwhile = Callable[[], None]
 
 def do_nothing() -> None:
     """Do nothing: the default for `meanwhile`."""
+
+
+class CallMaker(Protocol):
+    """What this module needs of a `StateSpace`."""
+
+    calls: ModelCalls
+    bounds: Bounds
+    scenario: Scenario | None
+    model: ResultStore
+    tracks_delivery_order: bool
+
+    def make_calls(self, kind: int, requests: Array, interrupted: Interrupted) -> list[int] | None:
+        """Make calls in this process, and store their results in `model`."""
 
 
 class BlockRequest(NamedTuple):
@@ -101,7 +115,7 @@ class ParallelCaller:
     They end with the search's `LimitMonitor`. A search that runs threads sets `before_fork` to end them.
     """
 
-    def __init__(self, space: StateSpace) -> None:
+    def __init__(self, space: CallMaker) -> None:
         self._space = space
         self.before_fork: Callable[[], None] = do_nothing
         self.is_alone = space.calls.program is not None
@@ -309,12 +323,12 @@ def _wait_for(pool: ProcessPool, task: Task, interrupted: Interrupted) -> bool:
     return False
 
 
-def _describe_setting(space: StateSpace) -> tuple[Any, ...]:
+def _describe_setting(space: CallMaker) -> tuple[Any, ...]:
     """Return what all processes must agree on, and only the main process may change."""
     return len(space.model.codec.table), space.calls.is_mutable, space.calls.findings
 
 
-def _compute_block(space: StateSpace, request: BlockRequest) -> tuple[ResultBlock, dict[bytes, int]]:
+def _compute_block(space: CallMaker, request: BlockRequest) -> tuple[ResultBlock, dict[bytes, int]]:
     """Make the calls of a block, and return their results and label counts. Nothing is stored in `space`."""
     store = space.model
     space.model = scratch = store.for_block(request.states, request.copies)
@@ -327,7 +341,7 @@ def _compute_block(space: StateSpace, request: BlockRequest) -> tuple[ResultBloc
         space.model = store
 
 
-def _prepare_worker(space: StateSpace, workers: int) -> Handler:
+def _prepare_worker(space: CallMaker, workers: int) -> Handler:
     """Return the function with which one of so many workers answers a pickled `BlockRequest`."""
     space.model.codec.close(CACHED_VALUES // workers)
     variables, setting = Snapshot(space.calls.model), _describe_setting(space)
