@@ -101,11 +101,16 @@ def run_command(line: str) -> None:
 
 def exercise_reduction() -> None:
     """Call the kernels of partial-order reduction, which `check` uses only for large problems."""
+    import numpy as np
+
     from precede.checker.core.problem import build_problem
     from precede.checker.search.explicit.explore import explore
+    from precede.checker.search.explicit.input_sequences import list_exits
 
     problem = build_problem("hybrid-buffering", sends=2, losses=1)
     explore(problem.calls, problem.bounds, problem.properties, keep="reduced")
+    numbers = np.zeros(0, np.int64)
+    list_exits(numbers, numbers, numbers, numbers, np.zeros(0, np.uint8), numbers, numbers)  # only programs need it
 
 
 def exercise_symmetry_sampling() -> None:
