@@ -142,7 +142,7 @@ class ReducedSearch(Search):
         bits = sum(self.wanted) & ~DEADLOCK
         self.rules = ReductionRules(self.max_replies, self.watched, bits, self.recorded, *counters)
         self.uses.how[:] &= UNSTABLE
-        self.edges = StepEdges(*(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64))
+        self.edges = StepEdges._make([*(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)])
         self.stored = ReducedStates(
             self.initial[None].copy(), np.zeros(1, np.int32), np.zeros(1, np.int32), np.zeros(1, np.uint64),
             new_hash_index(1), np.zeros(1, np.int64),
