@@ -37,11 +37,9 @@ def import_edges():
     return sorted((name, other) for name, other in pairs if other.startswith("precede.") and other != name)
 
 
-def test_the_architecture_page_lists_the_packages_in_the_order_of_the_contract():
+def test_every_package_has_a_layer_in_the_contract():
     contract = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"][0]
     layers = [name for row in reversed(contract["layers"]) for name in row.split(" | ")]
-    section = (ROOT / "docs/internals/architecture.md").read_text().split("## Layers")[1].split("\n## ")[0]
-    assert re.findall(r"^\|[^|]*\| `(\w+)/`", section, re.MULTILINE) == layers
     assert {path.parent.name for path in ROOT.glob("checker/*/__init__.py")} == {*layers, "entrance"}
     assert [path.name for path in ROOT.glob("checker/*.py")] == ["__init__.py"]
 

@@ -10,25 +10,39 @@ from __future__ import annotations
 
 from collections import defaultdict
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 import numpy as np
 
 from precede.checker.core.identity import freeze
+from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.programs import ProgramError
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.native.kernels import kernel
-from .reduced_successors import ABSORBED, TAKEN, UNSTABLE
+from .enabled_actions import MissingSteps
+from .reduced_successors import ABSORBED, TAKEN, UNSTABLE, ReductionRules, StepUses
 from .state_space import StateSpace
 from .tables import CRASHED_ID, Array, IntMap, find_slot, pair_key
-
-if TYPE_CHECKING:
-    from .reduced_search import ReducedSearch
 
 NOT_COMPUTED = -9
 NOT_IDLE = -1
 Receipts = dict[int, set[int]]
 """For each local state, a set of idle receipts, each as (packet << 32) + reply; the reply 0 means none."""
+
+
+class AbsorbingSearch(Protocol):
+    """What this module needs of a `ReducedSearch`."""
+
+    space: StateSpace
+    watch: LimitMonitor
+    uses: StepUses
+    rules: ReductionRules
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute local steps; return False if interrupted."""
+
+    def reserve_uses(self) -> None:
+        """Give `uses` an entry for each local step."""
 
 
 def find_receipts(space: StateSpace, locals_: Array, packets: Array) -> Array:
@@ -54,7 +68,7 @@ def look_up_pairs(first, second, table, values):  # type: ignore[no-untyped-def]
             values[index] = table.values[place]
 
 
-def mark_unstable_receipts(search: ReducedSearch) -> bool:
+def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
     """Mark the unstable receipts in `search.uses`, and return whether the finished round has absorbed one.
 
     The result means nothing if the search has been interrupted meanwhile. Raises ModelError or PropertyError if the
@@ -112,7 +126,7 @@ def _flatten(grouped: Receipts) -> tuple[Array, Array]:
     return locals_, np.fromiter(chain.from_iterable(map(sorted, grouped.values())), np.int64)
 
 
-def _find_replies(search: ReducedSearch, locals_: Array, steps: Array) -> Array:
+def _find_replies(search: AbsorbingSearch, locals_: Array, steps: Array) -> Array:
     """Return the reply of each step that is an idle receipt of its local state, and NOT_IDLE for the others."""
     table, known = search.space.steps, np.maximum(steps, 0)
     is_idle = (steps >= 0) & (table.next[known] == locals_) & (table.alternative[known] < 0)
@@ -123,7 +137,7 @@ def _find_replies(search: ReducedSearch, locals_: Array, steps: Array) -> Array:
     return replies
 
 
-def _compute_replies(search: ReducedSearch, locals_: Array, packets: Array) -> Array:
+def _compute_replies(search: AbsorbingSearch, locals_: Array, packets: Array) -> Array:
     """Like `_find_replies`, for receipts that may not be computed yet."""
     space = search.space
     models = space.locals.model[locals_]
