@@ -361,7 +361,7 @@ def expand_states(
 ):  # fmt: skip
     """Expand the states `numbers[begin:end]`; list in `missing.rows` those that need steps not computed yet.
 
-    The states lie in two arrays, so that two threads can store them: state 2 i is even[i], and 2 i + 1 is odd[i].
+    The states lie in two arrays, the halves of a level: state 2 i is even[i], and 2 i + 1 is odd[i].
     """
     is_cached = len(known_steps.keys) <= CACHED_SLOTS
     for place in range(begin, end):
