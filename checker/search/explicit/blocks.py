@@ -23,7 +23,7 @@ from .tables import Array
 
 PART_SIZE = 4096
 """The most states in one part."""
-MIN_PARALLEL_STATES = 256
+MIN_PARALLEL_STATES = 2048
 """With fewer states than this, a second thread costs more than it saves."""
 BLOCKS_PER_LEVEL = 8
 """A level with more blocks than this is *large*. Its blocks grow with it, to keep all threads busy."""
