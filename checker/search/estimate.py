@@ -117,7 +117,8 @@ def format_estimate(estimate: Estimate, problem: Problem, engine: str, available
     if limits.memory_bytes is not None and limits.memory_bytes < available:
         max_bytes, limit = limits.memory_bytes, f"--memory-limit allows {format_bytes(limits.memory_bytes)}"
     if memory * error > max_bytes:
-        chance = "will probably not" if memory > max_bytes else "may not"
+        number, _, unit = _round_size(memory)  # the warning must agree with the printed size
+        chance = "will probably not" if min(memory, number * unit) > max_bytes else "may not"
         lines.append(f"memory {chance} be enough, since {limit}; {_suggest_smaller_search(problem, engine)}")
     if limits.seconds is not None and seconds > limits.seconds:
         lines.append(f"the time limit of {limits.seconds:g} s will probably stop the search before it is complete")
@@ -142,8 +143,14 @@ def format_rough_time(seconds: float) -> str:
 
 def format_rough_size(size: float) -> str:
     """Format a number of bytes roughly, such as "700 MiB" or "6 GiB"."""
+    number, name, _ = _round_size(size)
+    return f"{number:,} {name}"
+
+
+def _round_size(size: float) -> tuple[int, str, int]:
+    """Return a size in bytes as a rough number of units, with the unit's name and bytes."""
     name, unit = next(((name, unit) for name, unit in SIZE_UNITS if size >= 0.9 * unit), ("MiB", 2**20))
-    return f"{_round_roughly(size / unit):,} {name}"
+    return _round_roughly(size / unit), name, unit
 
 
 def _round_roughly(number: float) -> int:

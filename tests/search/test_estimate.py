@@ -111,6 +111,7 @@ def test_without_a_smaller_search_there_is_no_estimate(at_once, capsys):
     [
         (16, Limits(), None),
         (8, Limits(), "memory may not be enough, since 8.00 GiB are available; try fewer"),
+        (6.125, Limits(), "memory may not be enough, since 6.12 GiB"),  # more than the printed "about 6 GiB"
         (4, Limits(), "memory will probably not be enough, since 4.00 GiB"),
         (16, Limits(memory_bytes=GIB), "memory will probably not be enough, since --memory-limit allows 1.00 GiB"),
         (16, Limits(seconds=60), "the time limit of 60 s will probably stop the search"),
