@@ -27,7 +27,7 @@ from precede.checker.core.model_calls.hidden_state import Snapshot, find_variabl
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.value_keys import UnknownTag
 from precede.checker.support.errors import ImpureModel
-from precede.checker.support.portable import can_fork, current_memory
+from precede.checker.support.portable import can_fork, cpu_count, current_memory
 from .call_results import ResultBlock, ResultStore
 from .tables import Array
 
@@ -258,7 +258,8 @@ class ParallelCaller:
 
     def _start_workers(self, seconds: float) -> None:
         self._pool, watch, space = None, active_monitor(), self._space
-        if self.is_alone or watch is None or (count := watch.limits.worker_count) < 2 or seconds < count * FORK_SECONDS:
+        count = min(watch.limits.worker_count, cpu_count()) if watch else 1  # more would only take turns
+        if self.is_alone or watch is None or count < 2 or seconds < count * FORK_SECONDS:
             return
         from precede.checker.support.process_pool import ProcessPool
 

@@ -24,11 +24,12 @@ class WorkerLog:
         return [pid for pid in self.pids if os.path.exists(f"/proc/{pid}")]
 
 
-def force_workers(monkeypatch, start="fork", block_size=8):
-    """Report two processors, share every batch, and start workers by "fork" or "spawn". Return a `WorkerLog`."""
+def force_workers(monkeypatch, start="fork", block_size=8, processors=2):
+    """Report `processors`, share every batch, and start workers by "fork" or "spawn". Return a `WorkerLog`."""
     log, existing_threads = WorkerLog(), set(threading.enumerate())  # Spark or a browser may have left idle threads
     monkeypatch.setattr(threading, "active_count", lambda: 1 + len(set(threading.enumerate()) - existing_threads))
-    monkeypatch.setattr(portable, "cpu_count", lambda: 2)
+    for module in (portable, parallel_calls):
+        monkeypatch.setattr(module, "cpu_count", lambda: processors)
     for name in ("FORK_SECONDS", "SPAWN_SECONDS", "MIN_SHARED_SECONDS"):
         monkeypatch.setattr(parallel_calls, name, 0)
     for name in ("FIRST_BLOCK_SIZE", "MAX_BLOCK_SIZE"):

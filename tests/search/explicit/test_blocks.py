@@ -51,7 +51,7 @@ def test_one_two_and_eight_workers_give_the_same_result(problem: str, monkeypatc
     assert (alone["verdict"], len(steps)) == (usual["verdict"], len(usual_steps))
     counts = "distinct_states", "transitions", "depth", "local_states"
     assert not usual["complete"] or [alone[name] for name in counts] == [usual[name] for name in counts]
-    log = force_workers(monkeypatch, block_size=64)
+    log = force_workers(monkeypatch, block_size=64, processors=8)
     assert run_check(problem, 2) == run_check(problem, 8) == (alone, steps)
     assert log.merged > 1
 

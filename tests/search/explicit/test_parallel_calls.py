@@ -168,15 +168,22 @@ CASES = [(name, *start) for name in PROBLEMS for start in STARTS]
 )
 def test_verdicts_counts_labels_and_counterexamples_are_the_same(name, start, workers, monkeypatch) -> None:
     model, options = PROBLEMS[name]
-    log = force_workers(monkeypatch, start)
+    log = force_workers(monkeypatch, start, processors=workers)
     alone = run_check(model, 1, **options)
     assert not log.pids
     assert run_check(model, workers, **options) == alone
     assert log.merged > 3 and not log.has_given_up and len(log.pids) % workers == 0 and not log.survivors()
 
 
+@pytest.mark.parametrize(("processors", "started"), [(1, 0), (2, 2)])
+def test_no_more_workers_start_than_there_are_processors(processors, started, monkeypatch) -> None:
+    log = force_workers(monkeypatch, processors=processors)
+    run_check("rst", 8, sends=2)
+    assert len(log.pids) == started
+
+
 def test_the_error_of_a_model_is_that_of_the_first_failing_call(monkeypatch) -> None:
-    log, messages = force_workers(monkeypatch), set()
+    log, messages = force_workers(monkeypatch, processors=3), set()
     for workers in (1, 3):
         with pytest.raises(ModelError, match="gets too much") as raised:
             run_check("models.py:Raises", workers)
