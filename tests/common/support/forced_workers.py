@@ -34,6 +34,7 @@ def force_workers(monkeypatch, start="fork", block_size=8, processors=2):
         monkeypatch.setattr(parallel_calls, name, 0)
     for name in ("FIRST_BLOCK_SIZE", "MAX_BLOCK_SIZE"):
         monkeypatch.setattr(parallel_calls, name, block_size)
+    monkeypatch.setattr(parallel_calls, "MAX_FORK_BYTES", 1 << 62)  # earlier tests may have made this process large
     if start == "spawn":
         monkeypatch.setattr(parallel_calls, "can_fork", lambda: False)
         monkeypatch.setattr(parallel_calls, "MAX_SPAWNS", 8)
