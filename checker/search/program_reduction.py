@@ -28,19 +28,18 @@ from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.system import ImpossibleStep
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import ModelError
-from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY, StopReason
+from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
 from .explicit.explore import explore
 from .explicit.input_sequences import EndlessInputs, find_input_sequences
 from .explicit.reduced_search import NOTHING_REDUCED
 from .explicit.state_space import StateSpace
 from .reduction import REDUCED_SEARCH, may_reduce
-from .series import OnProgress
+from .series import UNREPEATABLE_STOPS, OnProgress
 
 MAX_GUESSED_STATES = 10_000_000
 """A guess is given up after this many global states: a wrong one may have infinitely many."""
 MANY_SEQUENCES = 3_000_000
 """The user is warned before the program is tested on more input sequences than this."""
-USER_STOPS = (StopReason.TIME_LIMIT, StopReason.MEMORY, StopReason.INTERRUPT)
 VIOLATION_FOUND = "a violation was found; --engine states goes on to decide the other properties"
 
 
@@ -72,7 +71,7 @@ class Guesser:
     def search(self) -> Result | None:
         """Return the result of the first guess that stands; None if none does. Raises ProgramError.
 
-        Its counterexamples need not be shortest, and a failure may be on inputs that no run has.
+        Its counterexamples need not be shortest. The error `is_guessed`: a failure on inputs that may be in no run.
         """
         program = self._program
         reports_state = program.start(1, self._problem.bounds.processes).reply.state is not None
@@ -83,11 +82,13 @@ class Guesser:
                     if result := self._try_guess(model):
                         return replace(result, reduced=True, seconds=self.seconds)
             except ProgramError as error:
-                if error.is_step_failure or error.is_unknown_message:  # `search_program` finds out if a run has it
+                if error.is_step_failure:  # `search_program` finds out if a run has it
+                    error.is_guessed = True
                     raise
                 if error.inputs:
                     error.inputs.unlink()
-                break
+                if not error.is_unknown_message:
+                    break
             if control.CLOCK in program.answers.remarks:
                 break
         return None
@@ -109,9 +110,9 @@ class Guesser:
                 break
         problem.calls.forwards |= calls.forwards
         if real := [p for p in result.properties if self._is_real_violation(p)]:
-            stopped = result.stopped if result.stop_reason in USER_STOPS else VIOLATION_FOUND
+            stopped = result.stopped if result.stop_reason in UNREPEATABLE_STOPS else VIOLATION_FOUND
             return _leave_open(result, stopped, real)
-        if result.stop_reason in USER_STOPS:
+        if result.stop_reason in UNREPEATABLE_STOPS:
             return _leave_open(result, result.stopped, [])
         if not result.complete or result.verdict == "violated" or control.CLOCK in model.answers.remarks:
             return None
@@ -126,7 +127,7 @@ class Guesser:
             watch.finished = True
         if watch.reason is not None:
             stopped = watch.reason + ", while the program was tested on all orders of its inputs"
-            return _leave_open(result, stopped, []) if stopped.reason in USER_STOPS else None
+            return _leave_open(result, stopped, []) if stopped.reason in UNREPEATABLE_STOPS else None
         if sequences is None:
             return None
         note = f"states that seemed alike were searched as one, and were alike on all {sequences:,} sequences of inputs"

@@ -10,7 +10,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, Problem
 from precede.checker.core.programs import Program, ProgramError
 from precede.checker.core.programs.slow_timers import SlowTimerProgram
-from precede.checker.core.properties import NO_FAILURE_PROPERTY
+from precede.checker.core.properties import NO_FAILURE_PROPERTY, property_name
 from precede.checker.core.result import JointEvent, PropertyResult, Result
 from .explicit.explore import explore
 from .outcome import CheckOutcome
@@ -25,6 +25,7 @@ ANY_TIMER_STATES = 2_000
 SLOW_TIMER_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "Agreement", "TotalOrder", NO_FAILURE_PROPERTY)
 """The properties that the extra steps of `SlowTimerProgram` cannot violate."""
 SLOW_TIMERS = "timers that fire only when no packet is in transit"
+UNCONFIRMED_FAILURE = "no run with these inputs was found, and there may be none: {}"
 SLOW_TIMERS_WARNING = (
     "of the runs in which a timer overtakes a packet, only short ones were tried; --engine states tries all"
 )
@@ -57,7 +58,12 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
                 error.report = CheckOutcome(failing, confirm_program_result(result, failing, program), verbose=False)
                 _ = error.trace  # recording it needs the program
         except ProgramError as other:
-            raise (other if other.is_unknown_message else error) from None
+            raise (other if other.is_unknown_message or error.is_guessed else error) from None
+        if error.is_guessed and result.verdict == "incomplete":
+            properties = tuple(PropertyResult(property_name(item), "incomplete") for item in problem.properties)
+            result = replace(result, properties=properties, complete=False, exhaustive=False)
+            result = replace(result, notes=(*result.notes, UNCONFIRMED_FAILURE.format(error)))
+            return confirm_program_result(result, problem, program)
         if result.verdict != "holds" or result.restriction:
             raise
     # no run leads to the failure: an engine may try inputs that the channels rule out

@@ -32,6 +32,29 @@ class Notice(Model):
             LATE  # n1
         return Step(state)
 """
+ECHO = """
+from precede.models import Model, Packet, Signal, Step
+
+class Echo(Model):
+    '''The receiver echoes two signals, of which one makes a detour. The sender notes the order of the echoes.'''
+    direct = False
+    load = "unicast"
+
+    def start(self, me, processes):
+        return (me,)
+
+    def send(self, state, message):
+        me, (to,) = state[0], message.dests
+        signals = Signal(me, to, ("direct", me)), Signal(me, 6 - me - to, ("detour", to, me))
+        return Step(state, (*signals, Packet(me, to, message, None)))
+
+    def receive(self, state, packet):
+        return Step(state, (), (packet.message,))
+
+    def signal(self, state, signal):
+        name, *route = signal.control
+        return Step(state, (Signal(state[0], route[0], (name, *route[1:])),)) if route else Step((*state, name))
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -41,7 +64,9 @@ def short_first_search(monkeypatch):
 
 def summarize(result):
     verdicts = [(p.name, p.verdict, p.trace_length) for p in result.properties]
-    labels = [(count.label, bool(count.fired), bool(count.changed), bool(count.waited)) for count in result.labels]
+    labels = [
+        (count.label, bool(count.fired), bool(count.changed), bool(count.waited)) for count in result.labels or ()
+    ]
     return verdicts, labels, result.local_states, result.packets, result.judged, result.sending, result.shortest
 
 
@@ -97,3 +122,20 @@ def test_a_call_that_no_run_makes_is_neither_an_error_nor_coverage(tmp_path):
     assert check(f"{file}:Notice", processes=2, sends=1).result.labels[0].fired
     with pytest.raises(ModelError, match="ZeroDivisionError"):
         check(f"{tmp_path}/fails.py:Notice", processes=2, sends=1)
+
+
+def test_a_needless_delay_ends_its_counterexample(monkeypatch, tmp_path):
+    monkeypatch.setattr(reduction, "SHORTENING_STATES", 1)
+    text = NOTICE.replace("LATE", "pass").replace("Step((state[0], True), (), (packet.message,))", "None")
+    (file := tmp_path / "waits.py").write_text(text)
+    monkeypatch.setattr(reduction, "FULL_SEARCH_STATES", 1)
+    result = check(f"{file}:Notice", processes=2, sends=1, lose=1, property="NoNeedlessDelay").result
+    assert result.reduced and not result.shortest and result.properties[0].trace_length == 1
+
+
+@pytest.mark.parametrize("channel", ["fifo", "fifo-delivery"])
+def test_idle_replies_join_a_queue_in_every_order(tmp_path, channel):
+    (file := tmp_path / "echo.py").write_text(ECHO)
+    options = {"processes": 3, "sends": 1, "lose": 1, "channel": channel, "property": "Integrity"}
+    reduced, full = (check(f"{file}:Echo", engine=each, **options).result for each in ("auto", "states"))
+    assert reduced.reduced and summarize(reduced) == summarize(full)

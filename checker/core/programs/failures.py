@@ -38,6 +38,8 @@ class ProgramError(PrecedeError):
     """Whether it may have misread its input; whether it ended or reported an error after `init`, in a step of a run."""
     is_unknown_message = False
     """Whether the program used a message that no packet has brought it, unless packets are batches."""
+    is_guessed = False
+    """Whether the inputs came from a guess of the program's states, so that perhaps no run has them."""
     report: Any = None
     """The outcome of the check, if `check` has found the shortest run to the failure."""
 

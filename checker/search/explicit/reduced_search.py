@@ -22,7 +22,7 @@ from precede.models import Model
 from .breadth_first import BreadthFirstSearch
 from .enabled_actions import MissingSteps, SystemConfig
 from .idle_receipts import find_receipts, mark_unstable_receipts
-from .local_checks import DEADLOCK
+from .local_checks import DEADLOCK, NEEDLESS_DELAY
 from .property_monitors import Properties
 from .reduced_cycles import has_fair_component, may_have_cycle
 from .reduced_successors import (
@@ -240,11 +240,16 @@ class ReducedSearch(Search):
             steps = find_receipts(self.space, row[self.space.packets.to[packets]], packets)
             return list(zip(places, steps.tolist(), strict=True))
 
+        def has_arrived() -> bool:
+            """Return whether the run has reached a needless delay, which the search sees only after absorbing."""
+            is_wanted = hit.row == -NEEDLESS_DELAY
+            return is_wanted and bool(self._expand_on_demand(row[None]).found.mask[0] & NEEDLESS_DELAY)
+
         for action in path:
             take_reduced(action)
             may_crash = system.crashes and self.decoder.decode_full_state(row).faults[CRASHES] < system.crashes
             allowed = absorbed[self.space.steps.length[absorbed] == 0] if may_crash else absorbed
-            while idle := [place for place, step in list_receipts() if step in allowed]:
+            while not has_arrived() and (idle := [place for place, step in list_receipts() if step in allowed]):
                 take(idle[0])
         if last >= 0:
             take_reduced(last)

@@ -85,10 +85,24 @@ def test_a_clock_that_is_read_behind_equal_states_ends_the_guessing():
     assert result.verdict == "holds" and "reads the clock" in " ".join(result.notes)
 
 
-def test_a_guess_whose_test_is_stopped_does_not_hold(monkeypatch):
+def on_impossible_ack(statement):
+    """Return edits that run `statement` on more acknowledgements than packets. Only a wrong guess leads there."""
+    count = '    sent = 0 if event["type"] == "init" else sent + len(packets)\n'
+    return COUNT_ACKS, (PRINT, f"{count}    if acks > sent: {statement}\n{PRINT}")
+
+
+@pytest.mark.parametrize("statement", ['answer["delivered"] = ["2.9"]', pytest.param("1 / 0", marks=pytest.mark.sweep)])
+def test_what_a_program_does_on_inputs_that_no_run_has_is_no_error(statement):
+    result = check(program=resending(*on_impossible_ack(statement)), **BOUNDS).result
+    assert result.verdict == "holds" and result.reduced
+
+
+@pytest.mark.parametrize("changes", [(), on_impossible_ack("1 / 0")])
+def test_a_guess_whose_test_is_stopped_does_not_hold(monkeypatch, changes):
     def interrupt(chunks, start, must_stop):
         raise program_reduction.Aborted
 
     monkeypatch.setattr(program_reduction, "find_difference", interrupt)
-    result = check(program=resending(), **BOUNDS).result
+    result = check(program=resending(*changes), **BOUNDS).result
     assert {p.verdict for p in result.properties} == {"incomplete"} and "orders of its inputs" in result.stopped
+    assert ("ZeroDivisionError" in " ".join(result.notes)) == bool(changes)
