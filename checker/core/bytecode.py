@@ -15,6 +15,14 @@ original_code: dict[FunctionType, CodeType] = {}
 """The own code of the functions that now run with probes (`model_calls.single_calls`)."""
 
 
+def nested_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield `code`, and that of all functions and comprehensions inside it."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from nested_code(constant)
+
+
 def reachable_code(members: Iterable[Any], excluded: Any = None) -> Iterator[CodeType]:
     """Yield the code of functions, properties and classes, of their nested functions, and of the functions and classes
     of their own modules that they name. The function `excluded` is not entered."""
@@ -32,10 +40,8 @@ def reachable_code(members: Iterable[Any], excluded: Any = None) -> Iterator[Cod
                 stack += filter(None, parts)
         else:
             stack += [member.__wrapped__] if hasattr(member, "__wrapped__") else []
-            codes = [member.__code__]
-            for code in codes:
+            for code in nested_code(member.__code__):
                 yield code
-                codes += [constant for constant in code.co_consts if isinstance(constant, CodeType)]
                 named = filter(callable, map(member.__globals__.get, code.co_names))
                 stack += [value for value in named if getattr(value, "__module__", "") == member.__module__]
 

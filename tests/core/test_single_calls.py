@@ -31,7 +31,7 @@ from .test_mutable_states import PROGRAMS, describe_graph, random_graph
 
 MODELS = Path(__file__).parents[2] / "models"
 SOURCE = """
-import copy, functools, heapq, itertools, random, time
+import copy, functools, heapq, itertools, random, time, typing
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import dataclass, field
 from precede.models import Model, Signal, Step
@@ -146,6 +146,31 @@ def test_a_copy_of_a_set_shows_its_order_where_hashes_collide(body: str, tmp_pat
         after_early_calls(body, tmp_path).internal(1, (frozenset({1, 9}), True))
 
 
+PAIR = "class Pair(typing.NamedTuple):\n    a: int\n    b: int\n"
+CONCURRENT = PAIR + "    def __lt__(self, other): return self.a < other.a or self.b < other.b"
+USES_ORDER_WITH = {
+    "sorting concurrent clocks": (CONCURRENT, "sorted(Pair(x, -x) for x in S)"),
+    "the least of concurrent clocks": (CONCURRENT, "min(Pair(x, -x) for x in S)"),
+    "an own equality": (PAIR + "    def __eq__(self, other): return self.a == other.a\n"
+                        "    def __hash__(self): return self.a", "frozenset(Pair(0, x) for x in S)"),
+    "an uncompared field": ("@dataclass(frozen=True)\nclass C: n: int = field(compare=False)", "{C(x) for x in S}"),
+    "floats in a table": ("W = 0, 1e16, -1e16, 1.0", "sum(W[x] for x in S)"),
+    "floats in a loop": ("W = 0, 1e16, -1e16, 1.0", "n = 0\nfor x in S:\n    n += W[x]\nreturn n"),
+    "the rest of a generator": (HELPERS, "g = each(S)\n2 in g\nreturn frozenset(g)"),
+    "a shared iterator": ("", "i = iter(range(9))\nreturn {(x, y) for x in S for y in itertools.islice(i, 1)}"),
+    "own items": (PAIR + "    def items(self): return self.a",
+                  "{k: v for k, v in Pair(((0, x) for x in S), 0).items()}[0]"),
+    "a set as a pair": ("", "dict([S - {3}] * late)"),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("name", USES_ORDER_WITH)
+def test_set_order_is_found_where_values_or_iterators_let_it_show(name: str, tmp_path: Path) -> None:
+    calls = after_early_calls(USES_ORDER_WITH[name][1], tmp_path, USES_ORDER_WITH[name][0])
+    with pytest.raises(ModelError, match="iteration order of a set"):
+        calls.internal(1, LATE)
+
+
 def test_pairs_with_one_key_make_a_dict_depend_on_their_order(tmp_path: Path) -> None:
     calls = after_early_calls("dict(S)[0]", tmp_path, early=(frozenset({(0, 1), (1, 1)}), False))
     with pytest.raises(ModelError, match="iteration order of a set"):
@@ -181,6 +206,11 @@ IMPURE = {
     "an iterator": ("C = itertools.count()", "next(C) if late else 0"),
     "a cache": ("@functools.cache\ndef f(x): return [] if x else ()", "late and (f(1).append(1) or len(f(1)))"),
     "a bound method": ("LOG = [0] * 200\nadd = LOG.append", "late and (add(1) or len(LOG))"),
+    "a method in a table": ("LOG = [0] * 200\nDO = {1: LOG.append}", "late and (DO[1](1) or len(LOG))"),
+    "an unbound method": ("LOG = [0] * 200\nDO = {1: list.append}", "late and (DO[1](LOG, 1) or len(LOG))"),
+    "a count on a cache": ("@functools.cache\ndef f(): pass\nf.n = 0", "f.n += late\nreturn f.n"),
+    "a cache's statistics": ("@functools.cache\ndef f(): pass", "late and (f() or f.cache_info().hits)"),
+    "a new class": ("", "late and typing.NamedTuple('C', [])()"),
     "a count of instances": ("class C:\n    n = 0\n    def __new__(cls):\n        cls.n += 1\n        return cls.n",
                              "late and C()"),
     "a bounded cache": ("@functools.lru_cache\ndef f(): return []", "f().extend([1] * late)\nreturn len(f())"),

@@ -13,6 +13,7 @@ import sys
 from contextlib import ExitStack
 from enum import Enum
 from functools import cached_property, lru_cache
+from gc import get_referents
 from io import BytesIO
 from types import CodeType, FunctionType, MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
@@ -36,6 +37,8 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
         if kind is cached_property:
             return kind, (value.func,), {"attrname": value.attrname}
         if kind is _CACHED_FUNCTION and value.__module__ in cloudpickle.list_registry_pickle_by_value():
+            if _has_cached_identity(value):
+                raise pickle.PicklingError("the copy of this cache would create other objects")
             return _cache_function, (value.__wrapped__, value.cache_parameters())
         reduced = super().reducer_override(value)
         if isinstance(value, type) and "__slots__" in vars(value) and reduced is not NotImplemented:
@@ -50,6 +53,14 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
 
 def _build_code(data: bytes, constants: tuple[Any, ...]) -> Any:
     return marshal.loads(data).replace(co_consts=constants)
+
+
+def _has_cached_identity(function: Any) -> bool:
+    """Return whether a `functools` cache holds a class or a sentinel, which a new call would not return again."""
+    common = {id(part) for part in get_referents(lru_cache(len))}
+    parts = [part for part in get_referents(function) if id(part) not in common and part is not vars(function)]
+    parts += [result for table in parts if type(table) is dict for result in table.values()]
+    return any(isinstance(part, type) or type(part) is object for part in parts)
 
 
 def _cache_function(function: Any, parameters: dict[str, Any]) -> Any:

@@ -10,6 +10,8 @@ import ast
 import math
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterable, Iterator
+from dataclasses import fields, is_dataclass
+from inspect import isgeneratorfunction
 from types import FunctionType, GenericAlias, ModuleType
 from typing import Any
 
@@ -32,6 +34,7 @@ UNKNOWN: Any = object()
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _DISPLAYS = ast.List | ast.Set | ast.Dict | ast.ListComp | ast.SetComp | ast.DictComp
 _CONSTRUCTORS = (list, set, dict, deque, frozenset, tuple, sorted)
+_CLASS_FACTORIES = ("Enum", "Flag", "IntEnum", "IntFlag", "NamedTuple", "StrEnum", "make_dataclass", "namedtuple")
 
 
 class Scope:
@@ -106,6 +109,7 @@ class Effects:
             "__missing__" in self.function_names
         )
         self.changes_values = any(_is_change(scope, node, True) for scope in self.scopes for node in scope.nodes)
+        self.changes_values |= any(map(_may_change_arguments, reachable.library))  # called through a variable
         self._impure: set[str] = set()
         """The names of the functions that may have an effect."""
         definitions = [(scope, node) for scope in self.scopes for node in scope.nodes if isinstance(node, Definition)]
@@ -114,14 +118,20 @@ class Effects:
             self._impure |= new
         has_implicit_effects = self.has_default_dicts or any(name.endswith("__") for name in self._impure)
         is_inexact = any(value is kind for value in reachable.library for kind in (float, math, OrderedDict))
+        self.has_exact_sums = not reachable.has_floats and "__radd__" not in self.function_names
+        self.has_plain_order = self.function_names.isdisjoint(("__lt__", "__gt__"))
+        """Whether `<` is known to be a strict order, so that ties are all that `sorted` could show of a set's order."""
+        is_inexact |= any(map(_has_own_equality, reachable.classes))
+        generators = {scope.function.__name__ for scope in self.scopes if isgeneratorfunction(scope.function)}
+        has_implicit_effects |= any(_shares_iterator(scope, generators) for scope in self.scopes)
         self.may_ignore_order = not (has_implicit_effects or is_inexact) and not any(
             isinstance(node, ast.Try | ast.TryStar | ast.With | ast.Div)
             or (isinstance(node, ast.Constant) and isinstance(node.value, float))
             for scope in self.scopes
             for node in scope.nodes
         )
-        """Whether a loop without effects can be recognised, and hides its order: no operator has an effect, no
-        exception is caught, no sum is rounded, and dicts are equal in any order."""
+        """Whether a loop without effects can be recognised, and hides its order: no operator or iteration has an
+        effect, no exception is caught, no sum is rounded, equal items are alike, and dicts are equal in any order."""
 
     def _require_plain_access(self, scope: Scope, node: ast.AST) -> None:
         """Raise NotAnalysable if `node` may change something that no snapshot of the model's variables shows."""
@@ -133,10 +143,16 @@ class Effects:
                 is_setup = node.attr in CONSTRUCTORS or (node.attr == "__setattr__" and on_self)
                 if not (is_setup and name in CONSTRUCTORS):
                     raise NotAnalysable(f"{node.attr} in {name}")
+            if node.attr == "cache_info":
+                raise NotAnalysable(f"{node.attr} in {name}")
             if not isinstance(node.ctx, ast.Load) and not scope.is_fresh(node.value):
                 self.assigns_attributes = True
                 if (owner := scope.resolve(node.value)) is not UNKNOWN and is_library(owner):
                     raise NotAnalysable(f"an assignment to {ast.unparse(node)}")
+        elif isinstance(node, ast.Call):
+            is_factory = getattr(scope.resolve(node.func), "__name__", "") in _CLASS_FACTORIES
+            if is_factory or (scope.calls(node, type) and len(node.args) > 1):
+                raise NotAnalysable(f"a class inside {name}")
         elif isinstance(node, ast.Global):
             self.assigns_attributes = True
         elif isinstance(node, ast.Nonlocal) and set(node.names) & set(scope.function.__code__.co_freevars):
@@ -184,7 +200,7 @@ class Effects:
         tests: list[ast.AST] = []
         temporary: set[str] = set()
         for node in _statements([loop]):
-            if found := _accumulation(scope, node):
+            if (found := _accumulation(scope, node)) and (self.has_exact_sums or found[1] != "number sum"):
                 kinds[found[0]].add(found[1])
                 tests += found[2]
             elif isinstance(node, ast.For) and not node.orelse and (names := _target_names(node.target)):
@@ -228,14 +244,56 @@ def _is_change(scope: Scope, node: ast.AST, ignores_fresh: bool) -> bool:
     if isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load):
         return not scope.is_fresh(node.value)
     if isinstance(node, ast.Name | ast.Attribute) and callable(value := scope.resolve(node)):
-        name = getattr(value, "__name__", "")
-        if isinstance(value, type) or (isinstance(value, FunctionType) and not is_library(value)):
-            return False
-        is_in_place = module_name(value).removeprefix("_") in ("heapq", "operator") or name.startswith("insort")
-        return is_in_place or name in CHANGING_METHODS or name in ("", "getattr", "next")
+        return _may_change_arguments(value)
     if isinstance(node, ast.Attribute):
         return node.attr in CHANGING_METHODS and not (ignores_fresh and scope.is_fresh(node.value))
     return isinstance(node, ast.Global | ast.Nonlocal)
+
+
+def _may_change_arguments(value: Any) -> bool:
+    """Return whether calling `value` may change something. The model's own functions are read instead."""
+    if isinstance(value, type | ModuleType) or (isinstance(value, FunctionType) and not is_library(value)):
+        return False
+    name = getattr(value, "__name__", "")
+    is_in_place = module_name(value).removeprefix("_") in ("heapq", "operator") or name.startswith("insort")
+    return is_in_place or name in CHANGING_METHODS or name in ("", "getattr", "next")
+
+
+def _has_own_equality(cls: type) -> bool:
+    """Return whether a set may take different values of a class for equal, and so keep the first that it gets."""
+    if is_dataclass(cls) and not all(field.compare for field in fields(cls)):
+        return cls.__hash__ is not None
+    equals = cls.__eq__
+    is_handwritten = isinstance(equals, FunctionType) and not equals.__code__.co_qualname.startswith("__create_fn__")
+    return is_handwritten and cls.__hash__ is not None
+
+
+def _shares_iterator(scope: Scope, generators: set[str]) -> bool:
+    """Return whether a function may read one iterator twice, so that one read decides what is left for the other."""
+
+    def is_iterator(node: ast.AST | None) -> bool:
+        if not isinstance(node, ast.Call):
+            return isinstance(node, ast.GeneratorExp)
+        is_lazy = scope.calls(node, iter, map, filter, zip, enumerate, reversed)
+        name = ast.unparse(node.func).rpartition(".")[2]
+        return is_lazy or name in generators or module_name(scope.resolve(node.func)) == "itertools"
+
+    names = {name for name, nodes in scope.bindings.items() if any(is_iterator(assigned_value(one)) for one in nodes)}
+    reads = [n for n in scope.nodes if isinstance(n, ast.Name) and n.id in names and isinstance(n.ctx, ast.Load)]
+    return len(reads) > len({read.id for read in reads}) or any(_is_in_loop(scope, read) for read in reads)
+
+
+def _is_in_loop(scope: Scope, node: ast.AST) -> bool:
+    """Return whether an expression may be evaluated several times in one call of the function."""
+    if node is scope.node:
+        return False
+    parent = scope.parents[id(node)]
+    if isinstance(parent, ast.comprehension) and parent.iter is node:
+        owner: Any = scope.parents[id(parent)]
+        return owner.generators[0] is not parent or _is_in_loop(scope, owner)
+    if isinstance(parent, ast.For | ast.While | Comprehension | Definition) and parent is not scope.node:
+        return getattr(parent, "iter", None) is not node or _is_in_loop(scope, parent)
+    return _is_in_loop(scope, parent)
 
 
 def _accumulation(scope: Scope, node: ast.stmt) -> tuple[str, str, list[ast.expr]] | None:

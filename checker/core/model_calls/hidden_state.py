@@ -236,9 +236,8 @@ class _VariableFinder:
     """Traverses all objects that the code of a model can reach."""
 
     def __init__(self, model: Model, enters_built_in: bool = False) -> None:
-        self._enters_built_in = enters_built_in
+        self._model, self._enters_built_in = model, enters_built_in
         self.cache_clearers: list[Callable[[], object]] = []
-        self._package = type(model).__module__.partition(".")[0]
         self._queue: deque[tuple[str, Any]] = deque([("self", model)])
         self.cached_functions: list[Any] = []
         self.seen: dict[int, tuple[str, Any]] = {}
@@ -347,13 +346,17 @@ class _VariableFinder:
         self._queue += [(f"{path}.{name}", part) for name, part in attributes.items()]
 
     def _is_user_module(self, module: str) -> bool:
-        """Return whether a module is the user's code and not a library."""
-        package = module.partition(".")[0]
-        if package == "precede" or package.startswith("namedtuple_"):
-            return self._enters_built_in and module.startswith("precede.models.")
-        file = getattr(sys.modules.get(module), "__file__", None) or ""
-        is_library = package in sys.stdlib_module_names or "site-packages" in file or "dist-packages" in file
-        return package == self._package or not is_library
+        return is_user_module(module, self._model) or (self._enters_built_in and module.startswith("precede.models."))
+
+
+def is_user_module(module: str, model: Model) -> bool:
+    """Return whether a module is the user's code, like that of `model`, and not a library."""
+    package = module.partition(".")[0]
+    if package == "precede" or package.startswith("namedtuple_"):
+        return False
+    file = getattr(sys.modules.get(module), "__file__", None) or ""
+    is_library = package in sys.stdlib_module_names or "site-packages" in file or "dist-packages" in file
+    return package == type(model).__module__.partition(".")[0] or not is_library
 
 
 def is_bookkeeping(cls: type, name: str) -> bool:

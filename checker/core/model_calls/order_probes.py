@@ -45,6 +45,7 @@ class LooseList(list[Any]):
 
 
 _SETS = frozenset, set
+_no_sets = frozenset(_SETS).isdisjoint
 _LOOSE_TYPES = frozenset({dict, LooseList, type({}.items()), type({}.keys()), type({}.values())})
 
 
@@ -124,13 +125,14 @@ def merged_into(target: Any, source: Any) -> Any:
 
 
 def build_dict(source: Any) -> dict[Any, Any]:
-    """Return `dict(source)`. The order of the pairs matters if two have the same key."""
-    result = dict(source)
+    """Return `dict(source)`. The order of the pairs matters if two have the same key. A pair may be a set."""
     if type(source) is frozenset or type(source) is set:
-        seen[0] |= LOOSE_MADE if len(result) == len(source) else SET_ORDER
-    elif type(source) is not dict:
-        ordered(source)
-    return result
+        result = dict(source)
+        seen[0] |= LOOSE_MADE if len(result) == len(source) and _no_sets(map(type, source)) else SET_ORDER
+        return result
+    if type(source) is not dict:
+        source = ordered(source) if hasattr(source, "keys") else all_ordered(source)
+    return dict(source)
 
 
 def build_dict_from_loose(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:

@@ -15,9 +15,10 @@ from itertools import count
 from types import CodeType, FunctionType
 from typing import Any
 
+from ..bytecode import nested_code
 from . import order_probes as probes
 from .effects import LIBRARY_METHODS, UNKNOWN, Comprehension, Effects, Scope, assigned_value, is_label_code, walk
-from .reachable import NotAnalysable, ReachableObjects, compile_quietly, nested_code
+from .reachable import NotAnalysable, ReachableObjects, compile_quietly
 
 NESTED_CALLS = ("from_iterable", "starmap")
 """These iterate over the items of an argument's items."""
@@ -158,8 +159,8 @@ class _ProbePlanner:
         if scope.calls(call, set, frozenset) or (function is UNKNOWN and name in self._unordered_methods()):
             self._consumers |= dict.fromkeys(map(id, call.args))
         elif scope.calls(call, any, all, sum) and isinstance(only, Comprehension) and not call.keywords:
-            self._consumers[id(only)] = None
-        elif scope.calls(call, sorted, min, max) and only and all(map(self._is_pure_function, keys)):
+            self._consumers[id(only)] = None if self._effects.has_exact_sums or function is not sum else probes.ordered
+        elif scope.calls(call, sorted, min, max) and only and self._shows_only_ties(keys):
             replacement = {"sorted": probes.sort, "min": probes.minimum, "max": probes.maximum}[name]
             self._edit(callee, lambda _: _constant(replacement))
             self._probe_all(keys, probes.ordered)
@@ -191,8 +192,12 @@ class _ProbePlanner:
     def _unordered_methods(self) -> frozenset[str]:
         return probes.UNORDERED_METHODS - self._effects.function_names
 
-    def _is_pure_function(self, node: ast.expr) -> bool:
-        return self._effects.is_known(self._scope, node) and not self._effects.occur_in(self._scope, node)
+    def _shows_only_ties(self, keys: list[ast.expr]) -> bool:
+        """Return whether sorting with these key functions hides the order of its input, unless two items tie."""
+        effects, scope = self._effects, self._scope
+        return effects.has_plain_order and all(
+            effects.is_known(scope, k) and not effects.occur_in(scope, k) for k in keys
+        )
 
     def _plan_merge(self, target: ast.expr, source: ast.expr) -> None:
         """Plan `target.update(source)` or `target |= source`. The probe reads the target again if that is harmless."""
@@ -215,7 +220,7 @@ class _ProbePlanner:
         for clause in node.generators:
             self._probe(clause.iter, probe)
         tuples = [self._gives_tuples(clause.iter) for clause in node.generators]
-        if isinstance(node, ast.DictComp) and probe is probes.loose and not _has_distinct_keys(node):
+        if isinstance(node, ast.DictComp) and probe is probes.loose and not _has_distinct_keys(node, tuples[0]):
             self._edit(node, _collect_pairs)
         self._edit(node, lambda new: _check_clause_targets(new, tuples))
 
@@ -293,10 +298,10 @@ def _is_items(node: ast.AST) -> bool:
     return isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr == "items"
 
 
-def _has_distinct_keys(node: ast.DictComp) -> bool:
+def _has_distinct_keys(node: ast.DictComp, gives_tuples: bool) -> bool:
     """Return whether equal keys of a dict comprehension mean equal items, as in `{k: f(v) for k, v in d.items()}`."""
     target, source = node.generators[0].target, node.generators[0].iter
-    if _is_items(source) and isinstance(target, ast.Tuple):
+    if gives_tuples and _is_items(source) and isinstance(target, ast.Tuple):
         target = target.elts[0]
     names = [name.id for name in ast.walk(target) if isinstance(name, ast.Name)]
     return len(node.generators) == 1 and len(set(names)) == len(names) and ast.unparse(target) == ast.unparse(node.key)

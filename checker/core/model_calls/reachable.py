@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import dis
 import linecache
+import math
 import sys
 import warnings
 from collections import Counter, OrderedDict, defaultdict, deque
@@ -20,6 +21,7 @@ from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, Modul
 from typing import Any
 
 from precede.models import Model
+from ..bytecode import nested_code
 from ..identity import slots_of
 from ..loading.labels import parse_with_marks
 from .hidden_state import is_bookkeeping
@@ -36,9 +38,9 @@ IMPURE_BUILTINS = frozenset({
 })  # fmt: skip
 CONTAINERS = (dict, list, set, deque, bytearray)
 
-_CONSTANT_TYPES = SCALAR_TYPES - {type} | {
-    object, type(NotImplemented), type(...), type(int | str), type(list[int]), type(set.add), type(int.__add__),
-    type(complex.real), type(int.real),
+_CONSTANT_TYPES = SCALAR_TYPES - {type, float} | {
+    object, type(NotImplemented), type(...), type(int | str), type(list[int]), type(int.__add__), type(complex.real),
+    type(int.real),
 }  # fmt: skip
 _LIBRARY_CONTAINERS = (*CONTAINERS, tuple, frozenset, Counter, OrderedDict, defaultdict, SimpleNamespace)
 _PARTS = {
@@ -76,7 +78,9 @@ class ReachableObjects:
         self.namespaces: dict[int, Any] = {}
         """The attributes of modules, classes, functions and objects that outlive a call, by address."""
         self.library: list[Any] = []
-        """The classes, functions and modules of Python that the model names."""
+        """The classes, functions, methods and modules of Python that the model names."""
+        self.has_floats = False
+        """Whether a variable holds a finite float."""
         self.caches: list[Any] = []
         """The functions under `functools.cache` or `lru_cache`."""
         self._names: set[str] = set()
@@ -98,14 +102,20 @@ class ReachableObjects:
     def _visit(self, value: Any) -> Iterator[Any]:
         """Record an object, and yield those to which it leads."""
         kind = type(value)
-        if kind in _PARTS:
+        if kind is float:
+            self.has_floats |= math.isfinite(value)
+        elif kind is type(set.add):
+            self.library.append(value)
+        elif kind in _PARTS:
             yield from (getattr(value, name) for name in _PARTS[kind])
         elif kind is FunctionType:
             yield from self._visit_function(value)
         elif kind is type(cache(len)):
             self.caches.append(value)
-            yield value.__wrapped__
+            self.namespaces[id(vars(value))] = vars(value)
+            yield from (part for name, part in vars(value).items() if name == "__wrapped__" or name[0] != "_")
         elif kind is BuiltinFunctionType and not isinstance(value.__self__, ModuleType):
+            self.library.append(value)
             yield value.__self__
         elif kind is BuiltinFunctionType or isinstance(value, type | ModuleType):
             if is_library(value):
@@ -124,7 +134,7 @@ class ReachableObjects:
 
     def _visit_object(self, value: Any) -> Iterator[Any]:
         kind = type(value)
-        plain_bases = (*_LIBRARY_CONTAINERS, *_CONSTANT_TYPES)
+        plain_bases = (*_LIBRARY_CONTAINERS, *_CONSTANT_TYPES, float)
         for base in kind.__mro__:
             is_stateless = base.__module__ in ("abc", "collections.abc", "enum", "typing", Model.__module__)
             if is_library(base) and base not in plain_bases and not is_stateless:
@@ -220,14 +230,6 @@ def compile_quietly(tree: ast.Module, filename: str) -> CodeType:
     """Compile a module without printing warnings."""
     with warnings.catch_warnings(action="ignore"):
         return compile(tree, filename, "exec", dont_inherit=True)
-
-
-def nested_code(code: CodeType) -> Iterator[CodeType]:
-    """Yield `code`, and that of all functions and comprehensions inside it."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from nested_code(constant)
 
 
 def module_name(value: Any) -> str:

@@ -123,7 +123,7 @@ class ParallelCaller:
         self._pool: ProcessPool | None = None
         self._count = 1
         self._is_spawned = False
-        self._may_spawn = True
+        self._may_spawn = self._is_inspected = False
         self._starts: Counter[bool] = Counter()
         self._seconds_here = 0.0
         self._seconds_per_call: dict[int, float] = {}
@@ -261,8 +261,14 @@ class ParallelCaller:
         count = min(watch.limits.worker_count, cpu_count()) if watch else 1  # more would only take turns
         if self.is_alone or watch is None or count < 2 or seconds < count * FORK_SECONDS:
             return
+        from precede.checker.core.model_calls.portability import compares_identities, depends_on_interpreter
         from precede.checker.support.process_pool import ProcessPool
 
+        if not self._is_inspected:
+            self._is_inspected, self._may_spawn = True, not depends_on_interpreter(space.calls.model)
+            self.is_alone = compares_identities(space.calls.model)
+            if self.is_alone:
+                return
         watch.replace_pool(None)
         self.before_fork()
         may_fork = can_fork() and self._starts[False] < MAX_FORKS

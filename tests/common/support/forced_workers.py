@@ -5,6 +5,7 @@ import threading
 import time
 from dataclasses import dataclass, field
 
+from precede.checker.core.model_calls import portability
 from precede.checker.search.explicit import parallel_calls
 from precede.checker.search.explicit.call_results import ResultStore
 from precede.checker.support import portable
@@ -38,6 +39,8 @@ def force_workers(monkeypatch, start="fork", block_size=8, processors=2):
     if start == "spawn":
         monkeypatch.setattr(parallel_calls, "can_fork", lambda: False)
         monkeypatch.setattr(parallel_calls, "MAX_SPAWNS", 8)
+        libraries = portability.SPAWNABLE_LIBRARIES | {"io", "os", "time"}  # with these, models tell where they run
+        monkeypatch.setattr(portability, "SPAWNABLE_LIBRARIES", libraries)
     launch, merge, stop = (
         getattr(ProcessPool, start),
         ResultStore.merge_block,

@@ -5,7 +5,9 @@ The mark `sweep` excludes slow cases from the default run; its arguments, if any
 
 from __future__ import annotations
 
+import functools
 import os
+import pickle
 import signal
 import subprocess
 import sys
@@ -24,10 +26,12 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.loading.transfer import dump_with_code
 from precede.checker.core.loading.user_code import run_file
 from precede.checker.core.model_calls.hidden_state import find_variables
+from precede.checker.core.model_calls.portability import compares_identities, depends_on_interpreter
 from precede.checker.search.explicit import parallel_calls
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.portable import cpu_quota, current_memory
 from precede.checker.support.process_pool import ProcessPool, Task
+from precede.models import Model
 
 MODELS = """
 import collections, dataclasses, enum, functools, os, sys, time
@@ -113,6 +117,24 @@ class Hangs(Late):
         while True:
             time.sleep(0.01)
 
+FIRST = Note("first", 0)
+
+class ComparesIdentity(RST):
+    '''Violates causal order as long as FIRST stays one object.'''
+
+    def start(self, me, processes):
+        return super().start(me, processes), FIRST
+
+    def send(self, state, message):
+        step = super().send(state[0], message)
+        return Step((step.state, state[1]), step.packets)
+
+    def receive(self, state, packet):
+        if packet.message.number == 3 and state[1] is FIRST:
+            return Step(state, (), (packet.message,))
+        step = super().receive(state[0], packet)
+        return step and Step((step.state, state[1]), (), step.delivered)
+
 MAIN = os.getpid()
 
 class DiesInWorker(Late):
@@ -180,6 +202,48 @@ def test_no_more_workers_start_than_there_are_processors(processors, started, mo
     log = force_workers(monkeypatch, processors=processors)
     run_check("rst", 8, sends=2)
     assert len(log.pids) == started
+
+
+def test_a_constant_keeps_its_identity_for_any_number_of_workers(monkeypatch) -> None:
+    force_workers(monkeypatch)
+    assert run_check("models.py:ComparesIdentity", 2, property="CausalOrder")[0]["verdict"] == "violated"
+
+
+def load_using(expression: str) -> Model:
+    Path("using.py").write_text(
+        f"{MODELS}\nimport decimal\nclass Using(RST):\n    def internal(self, x):\n        return {expression}"
+    )
+    return load_model("using.py:Using").model
+
+
+@pytest.mark.parametrize(
+    ("expression", "may_fork", "may_spawn"),
+    [
+        ("x is UNSET or x is not Phase.IDLE or type(x) is Note or x is True or x.time", True, True),
+        ("Mutable", True, True),
+        ("x is FIRST", False, True),
+        ("[y for y in x if y is not x[0]]", False, True),
+        ("x is (FIRST if x else None)", False, True),
+        ("id(x)", False, True),
+        ("hash(x)", True, False),
+        ("decimal.Decimal(x) / 3", True, False),
+    ],
+)
+def test_only_a_model_that_cannot_tell_the_difference_runs_in_workers(expression, may_fork, may_spawn) -> None:
+    model = load_using(expression)
+    assert (not compares_identities(model), not depends_on_interpreter(model)) == (may_fork, may_spawn)
+
+
+@pytest.mark.parametrize("size", [None, 8])
+def test_a_cache_that_has_created_a_class_is_not_copied(size) -> None:
+    module = run_file(Path("models.py")).module
+    module.note = functools.lru_cache(size)(eval("lambda name: collections.namedtuple(name, '')", vars(module)))
+    model = module.Mutable()
+    reachable = [value for _, value in find_variables(model).values()]
+    assert dump_with_code(model, model, reachable)
+    module.note("New")
+    with pytest.raises(pickle.PicklingError, match="cache"):
+        dump_with_code(model, model, reachable)
 
 
 def test_the_error_of_a_model_is_that_of_the_first_failing_call(monkeypatch) -> None:
