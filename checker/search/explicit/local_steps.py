@@ -308,6 +308,22 @@ def prefetch_work(work, soon, later, pasts, sends, locals):
     prefetch_past(pasts, sends.past[work.hand[soon]])
 
 
+@inlined
+def prefetch_answer(answers, state_facts, soon, later):
+    """Start loading the model's answer `later`, and the facts of the state in the answer `soon`; -1 for none."""
+    if later >= 0:
+        prefetch(answers.state, later)
+        prefetch(answers.more, later)
+        prefetch(answers.depends, later)
+        prefetch(answers.first, later)
+        prefetch(answers.length, later)
+        prefetch(answers.first_delivered, later)
+        prefetch(answers.delivered, later)
+    if soon >= 0 and answers.state[soon] < len(state_facts.strange):
+        prefetch(state_facts.strange, answers.state[soon])
+        prefetch(state_facts.asserted, answers.state[soon])
+
+
 @kernel
 def build_steps(
     work, incoming, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
@@ -318,7 +334,9 @@ def build_steps(
     `incoming` is empty, or has for each entry the list of the messages that the received packet carries.
     """
     for index in range(begin, end):
-        prefetch_work(work, min(index + 3, end - 1), min(index + 6, end - 1), pasts, sends, locals)
+        soon, later = min(index + 3, end - 1), min(index + 6, end - 1)
+        prefetch_work(work, soon, later, pasts, sends, locals)
+        prefetch_answer(answers, state_facts, work.answer[soon], work.answer[later])
         answer = work.answer[index]
         if answer < 0:
             continue

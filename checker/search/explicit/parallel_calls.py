@@ -101,12 +101,18 @@ class SharedBlock(NamedTuple):
 
 @dataclass
 class CallBatch:
-    """Calls of one kind. `blocks` are those that `pool` is working on."""
+    """Calls of one kind. `blocks` are those that `pool` is working on.
+
+    The results of the first `done` calls are stored; `values` and the label counts `marks` wait for `finish`.
+    """
 
     kind: int
     requests: Array
     pool: ProcessPool | None = None
     blocks: deque[SharedBlock] = field(default_factory=deque)
+    done: int = 0
+    values: list[int] = field(default_factory=list)
+    marks: list[dict[bytes, int]] = field(default_factory=list)
 
 
 class ParallelCaller:
@@ -143,9 +149,9 @@ class ParallelCaller:
 
     def finish(self, batch: CallBatch, interrupted: Interrupted) -> list[int] | None:
         """Store the results of a batch, and return what `StateSpace.make_calls` does; None if interrupted."""
-        values: list[int] = []
-        done = 0
-        while done < len(batch.requests):
+        while batch.marks:
+            self._space.calls.add_marks(batch.marks.pop(0))
+        while (done := batch.done) < len(batch.requests):
             if batch.pool and batch.pool.is_stopped:
                 batch.blocks.clear()
             if batch.blocks or self._share(batch, done, is_urgent=True):
@@ -157,9 +163,23 @@ class ParallelCaller:
                 part = self._call_here(batch.kind, batch.requests[done : done + size], interrupted)
             if part is None:
                 return None
-            values += part
-            done += size
-        return values
+            batch.values += part
+            batch.done += size
+        return batch.values
+
+    def collect(self, batch: CallBatch) -> None:
+        """Do the part of `finish` that neither waits nor calls the model: merge the first blocks, if they are ready.
+
+        The batch must be the next one to be finished. The arrays of the result store stay as they are.
+        """
+        while batch.pool and not batch.pool.is_stopped and batch.blocks and batch.blocks[0].task.done.is_set():
+            reply = _read_reply(batch.blocks[0].task)
+            if isinstance(reply, Refusal) or self._must_compare(reply[0]):
+                return
+            block = batch.blocks.popleft()
+            batch.marks.append(reply[1])
+            batch.values += self._merge(batch.kind, block, reply[0], reply[2])
+            batch.done += block.size
 
     def _block_size(self, kind: int) -> int:
         seconds = self._seconds_per_call.get(kind)
@@ -205,15 +225,13 @@ class ParallelCaller:
         self, batch: CallBatch, block: SharedBlock, requests: Array, interrupted: Interrupted
     ) -> list[int] | None:
         """Wait for a block and merge it. If its worker has not made the calls, make them here."""
-        from precede.checker.support.process_pool import PRINTED
-
         assert batch.pool is not None
         if not _wait_for(batch.pool, block.task, interrupted):
             return None
-        data = block.task.reply
-        reply = Refusal(bool(data)) if data in (b"", PRINTED) else pickle.loads(data)
-        if not isinstance(reply, Refusal) and self._is_spawned and not self._agrees_with(reply[0], block.task):
-            reply = Refusal(is_final=True)
+        reply = _read_reply(block.task)
+        if not isinstance(reply, Refusal) and self._must_compare(reply[0]):
+            is_same = _compute_block(self._space, pickle.loads(block.task.request))[0] == reply[0]
+            reply = reply if is_same else Refusal(is_final=True)
         if isinstance(reply, Refusal):
             self._stop_workers(reply.is_final)
             values = self._call_here(batch.kind, requests, interrupted)
@@ -221,23 +239,24 @@ class ParallelCaller:
                 raise ImpureModel(reply.impurity)
             return values
         results, marks, seconds = reply
-        self._record_time(batch.kind, seconds, block.size)
         self._space.calls.add_marks(marks)
-        if batch.kind == FACTS:
+        return self._merge(batch.kind, block, results, seconds)
+
+    def _merge(self, kind: int, block: SharedBlock, results: ResultBlock, seconds: float) -> list[int]:
+        self._record_time(kind, seconds, block.size)
+        self._merged[results.most[0] > 1] += self._is_spawned
+        if kind == FACTS:
             return list(results.values)
         return self._space.model.merge_block(results, block.states, block.copies)
 
-    def _agrees_with(self, results: ResultBlock, task: Task) -> bool:
-        """Repeat a sample of the blocks of spawned workers, and return whether the results are the same.
+    def _must_compare(self, results: ResultBlock) -> bool:
+        """Return whether this process repeats the next block, as it does with a sample of those of spawned workers.
 
         Those workers have a copy of the model, and hash strings differently. That may change the order of alternatives,
         by which a counterexample names them, so blocks with alternatives have a sample of their own.
         """
-        has_choice = results.most[0] > 1
-        self._merged[has_choice] += 1
-        if self._merged[has_choice] > 3 and self._merged[has_choice] % COMPARED_BLOCKS:
-            return True
-        return _compute_block(self._space, pickle.loads(task.request))[0] == results
+        number = self._merged[results.most[0] > 1] + 1
+        return self._is_spawned and (number <= 3 or not number % COMPARED_BLOCKS)
 
     def _get_pool(self, seconds: float) -> ProcessPool | None:
         """Return workers that are ready for a batch of `seconds`; start them if the calls so far justify it."""
@@ -315,6 +334,15 @@ def _renumber(numbers: Array, first: int) -> tuple[Array, Array]:
     """Return the distinct `numbers` in ascending order, beginning with `first`, and the index of each number there."""
     distinct, places = np.unique(np.append(numbers, first), return_inverse=True)
     return distinct, places[:-1]
+
+
+def _read_reply(task: Task) -> Refusal | tuple[ResultBlock, dict[bytes, int], float]:
+    """Return a worker's results for a block with their label counts and seconds, or its refusal."""
+    from precede.checker.support.process_pool import PRINTED
+
+    if task.reply in (b"", PRINTED):
+        return Refusal(bool(task.reply))
+    return pickle.loads(task.reply)  # type: ignore[no-any-return]
 
 
 def _wait_for(pool: ProcessPool, task: Task, interrupted: Interrupted) -> bool:

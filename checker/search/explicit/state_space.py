@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import wraps
+from functools import partial, wraps
+from operator import call
 from typing import Any, ParamSpec, TypeVar
 
 import numpy as np
@@ -45,6 +46,8 @@ Parameters = ParamSpec("Parameters")
 Found = TypeVar("Found")
 
 CHANNEL_RULES = {"unordered": UNORDERED, "fifo": FIFO, "fifo-delivery": FIFO_DELIVERY, "rendezvous": RENDEZVOUS}
+
+KernelRunner = Callable[[Callable[[], object]], object]
 
 CHUNK_SIZE = 100_000
 """The number of local steps for which capacity is reserved at a time."""
@@ -358,11 +361,15 @@ class StateSpace(Storage):
         values[:, order] = np.array(results, np.int32).reshape(-1, 2).T
         return values.take(places, axis=1)
 
-    def build_receipts(self, pairs: Array) -> Array:
-        """Build the receive steps from cached calls. Return each pair's first step, WAITS or WAITS_NEEDLESSLY."""
+    def build_receipts(self, pairs: Array, run: KernelRunner = call) -> Array:
+        """Build the receive steps from cached calls. Return each pair's first step, WAITS or WAITS_NEEDLESSLY.
+
+        `run` calls the kernel that does most of this work. No table may grow before it returns.
+        """
         work = new_step_batch(len(pairs))
         prepare_receives(pairs, self.receive_cache, self.pasts, self.sends, self.locals, self.packets, self.rules, work)
-        self._build_batch(work, self.protocol.carried[pairs[:, 1]] if self.protocol.forwards and len(pairs) else None)
+        incoming = self.protocol.carried[pairs[:, 1]] if self.protocol.forwards and len(pairs) else None
+        self._build_batch(work, incoming, run)
         return work.result
 
     def build_sends(self, wanted: Array) -> None:
@@ -401,7 +408,7 @@ class StateSpace(Storage):
             self._flush()
         return self._survivors[model]
 
-    def _build_batch(self, work: StepBatch, incoming: Array | None = None) -> None:
+    def _build_batch(self, work: StepBatch, incoming: Array | None = None, run: KernelRunner = call) -> None:
         """Build local steps in chunks, which limits the memory reserved for the worst case."""
         model = self.model
         incoming = np.zeros(0, np.int32) if incoming is None else incoming
@@ -409,11 +416,11 @@ class StateSpace(Storage):
         for begin in range(0, len(work.local), chunk):
             end = min(begin + chunk, len(work.local))
             self._reserve((end - begin) * model.max_alternatives)
-            build_steps(
-                work, incoming, begin, end, self.pasts, self.sends, self.timelines, self.held, self.locals,
+            run(partial(
+                build_steps, work, incoming, begin, end, self.pasts, self.sends, self.timelines, self.held, self.locals,
                 self.packets, model.answers, model.delivered, model.message_table, model.copied, model.copy_table,
                 self.steps, self.local_packets, self.rules, model.state_facts, model.copy_facts, self.protocol,
-            )  # fmt: skip
+            ))  # fmt: skip
         self._raise_model_error()
         self.calls.delivers_stored |= bool(self.protocol.delivers_stored[0])
 

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from functools import partial
 from itertools import islice
 from typing import NamedTuple
@@ -21,11 +22,12 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.checker.core.limits import LimitMonitor
+from precede.checker.support.thread_pool import ThreadPool
 from ..explicit.abstraction_levels import FULL
 from ..explicit.enabled_actions import FIFO, UNORDERED
 from ..explicit.parallel_calls import CallBatch
 from ..explicit.property_monitors import PropertyMonitor
-from ..explicit.state_space import StateSpace
+from ..explicit.state_space import KernelRunner, StateSpace
 from ..explicit.tables import Array, reserve, reserve_hashed
 from . import symmetry, violations
 from .index import index_events, index_locals, index_packets
@@ -87,6 +89,7 @@ class Closure:
         self.has_unjustified_wait = False
         """Whether a packet has waited although its receiver had delivered all its causal predecessors."""
         self.buffer = new_pair_buffer(MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE)
+        self._threads = ThreadPool(2)
         self._indexed_locals = 0
         self._indexed_packets = 1
         self._indexed_events = 1
@@ -100,6 +103,11 @@ class Closure:
 
     def run(self) -> None:
         """Run rounds until nothing new appears or a limit is reached."""
+        self.space.caller.before_fork = self._threads.close
+        with closing(self._threads):
+            self._run_rounds()
+
+    def _run_rounds(self) -> None:
         while not self._must_stop():
             new = self._take_pending()
             if new.locals[0] == new.locals[1] and new.packets[0] == new.packets[1]:
@@ -208,7 +216,7 @@ class Closure:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped.
 
         The workers call the model for the next batches while this process runs `build_sends`, and then builds the
-        steps of the earliest batch.
+        steps of the earliest batch. While a second thread runs that kernel, this one serves the workers.
         """
         space, begun = self.space, deque[tuple[Array, CallBatch]]()
         ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD  # a built batch may switch to sampling, or drop states
@@ -217,6 +225,16 @@ class Closure:
         def begin_batches(count: int) -> None:
             begun.extend((pairs, space.begin_receives(pairs)) for pairs in islice(batches, count - len(begun)))
 
+        def serve_workers() -> None:
+            begin_batches(ahead + 1)
+            space.caller.collect(begun[0][1])
+
+        def run_kernel(kernel: Callable[[], object]) -> None:
+            if ahead > 1 and begun and begun[0][1].blocks:
+                self._threads.run([[kernel]], 2, meanwhile=serve_workers)
+            else:
+                kernel()
+
         begin_batches(ahead)
         build_sends()
         while begun:
@@ -224,17 +242,17 @@ class Closure:
             pairs, batch = begun.popleft()
             if not space.finish_receives(batch, self.watch.is_interrupted):
                 return False
-            self._build_receipts(pairs)
+            self._build_receipts(pairs, run_kernel)
             if self._must_stop():
                 return False
         return not self._must_stop()
 
-    def _build_receipts(self, pairs: Array) -> None:
+    def _build_receipts(self, pairs: Array, run_kernel: KernelRunner) -> None:
         """Build the receive steps of these (local state, packet) pairs, and record their violations."""
         space = self.space
         first_new, first_step = int(space.locals.size[0]), int(space.steps.size[0])
         pairs = self._filter_by_channel(pairs)
-        results = space.build_receipts(pairs)
+        results = space.build_receipts(pairs, run_kernel)
         self._grow_index()
         if self.monitor.active:
             self.monitor.check_receipts(pairs, results)

@@ -197,6 +197,24 @@ def test_verdicts_counts_labels_and_counterexamples_are_the_same(name, start, wo
     assert log.merged > 3 and not log.has_given_up and len(log.pids) % workers == 0 and not log.survivors()
 
 
+@pytest.mark.parametrize("limit", [{}, {"max_states": 300}], ids=["complete", "stopped"])
+@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.sweep)])
+def test_merging_blocks_while_a_kernel_runs_changes_no_result(start, limit, monkeypatch) -> None:
+    collect, early = parallel_calls.ParallelCaller.collect, []
+
+    def collect_when_ready(caller, batch):
+        for block in batch.blocks:
+            assert batch.pool.wait(block.task, 60)
+        collect(caller, batch)
+        early.append(batch.done)
+
+    monkeypatch.setattr(parallel_calls.ParallelCaller, "collect", collect_when_ready)
+    monkeypatch.setattr("precede.checker.search.histories.closure.BATCH_SIZE", 32)
+    force_workers(monkeypatch, start)
+    assert run_check("ks", 2, engine="histories", **limit) == run_check("ks", 1, engine="histories", **limit)
+    assert sum(early) > 50
+
+
 @pytest.mark.parametrize(("processors", "started"), [(1, 0), (2, 2)])
 def test_no_more_workers_start_than_there_are_processors(processors, started, monkeypatch) -> None:
     log = force_workers(monkeypatch, processors=processors)

@@ -34,9 +34,9 @@ def compute_closure(
     visited_pairs: list[tuple[int, int]] = []
     enter = space.build_receipts
 
-    def record_pairs(pairs: Array) -> Array:
+    def record_pairs(pairs: Array, *arguments) -> Array:
         visited_pairs.extend(map(tuple, pairs.tolist()))
-        return enter(pairs)
+        return enter(pairs, *arguments)
 
     space.build_receipts = record_pairs  # type: ignore[method-assign]
     with LimitMonitor(Limits(), None) as watch:
