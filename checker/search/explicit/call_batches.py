@@ -13,10 +13,10 @@ from __future__ import annotations
 
 import numpy as np
 
-from precede.checker.support.native.kernels import inlined, kernel
+from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from .causal_pasts import is_deliverable, is_delivered
 from .local_steps import RECEIVING, REQUESTED, SENDING, UNKNOWN, WAITS, WAITS_NEEDLESSLY, is_addressed
-from .tables import CRASHED_ID, find_slot, pair_key
+from .tables import CRASHED_ID, find_slot, mix, pair_key
 
 NEGATIVE_INDICES = False
 
@@ -27,10 +27,25 @@ INCARNATION_FACTOR = 2048
 """The factor of the incarnation (`locals.earlier`, the sends before the last restart); above any message number."""
 
 
+@inlined
+def prefetch_receipt(pairs, index, answered, locals, packets):
+    """Start loading the local states, packets and cached calls of the pairs that come soon after `index`."""
+    soon, later = min(index + 8, len(pairs) - 1), min(index + 16, len(pairs) - 1)
+    prefetch(locals.model, pairs[later, 0])
+    prefetch(locals.past, pairs[later, 0])
+    prefetch(packets.copy, pairs[later, 1])
+    prefetch(packets.event, pairs[later, 1])
+    key = pair_key(locals.model[pairs[soon, 0]], packets.copy[pairs[soon, 1]])
+    slot = mix(np.uint64(0), key) & np.uint64(len(answered.keys) - 1)
+    prefetch(answered.keys, slot)
+    prefetch(answered.values, slot)
+
+
 @kernel
 def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work):
     """Fill `work` with the receipts of (local state, packet) pairs."""
     for index in range(len(work.local)):
+        prefetch_receipt(pairs, index, answered, locals, packets)
         local = pairs[index, 0]
         packet = pairs[index, 1]
         event = packets.event[packet]
@@ -132,6 +147,7 @@ def list_new_receives(pairs, count, locals, packets, answered, wanted):
     requested in `answered`, and return their number."""
     found = 0
     for index in range(count):
+        prefetch_receipt(pairs, index, answered, locals, packets)
         model = locals.model[pairs[index, 0]]
         copy = packets.copy[pairs[index, 1]]
         key = pair_key(model, copy)

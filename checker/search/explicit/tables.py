@@ -24,6 +24,8 @@ MAX_LOAD = 0.6
 NON_COLUMN_FIELDS = ("table", "kinds", "weight", "size")
 """The fields of a table that do not have one element for each entry."""
 
+SPARE_FACTOR, MAX_SPARE_CAPACITY = 4, 1 << 22
+"""A table of medium size moves to arrays that are this much too long. Unused pages cost nothing, and save copies."""
 REALLOCATE_ABOVE = 1 << 17
 """Larger tables grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
 
@@ -249,8 +251,8 @@ def reserve_hashed(struct: Any, extra: int) -> Any:
         reserve(struct, extra)
         return struct
     table = new_hash_index(needed)
-    if needed > REALLOCATE_ABOVE:
-        struct = _reallocate(struct, int(len(table) * MAX_LOAD) + 1)
+    if needed > REALLOCATE_ABOVE and len(struct.hash) < (capacity := int(len(table) * MAX_LOAD) + 1):
+        struct = _reallocate(struct, SPARE_FACTOR * capacity if capacity < MAX_SPARE_CAPACITY else capacity)
     reserve(struct, extra)
     rehash(table, struct.hash, int(struct.size[0]))
     if not isinstance(struct, Sends) or struct.weight[0] == 0:  # full pasts need no representatives
