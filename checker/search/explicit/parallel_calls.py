@@ -22,7 +22,7 @@ import numpy as np
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import GRACE_SECONDS, Aborted, active_monitor
-from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls import FULLY_CHECKED_CALLS, ModelCalls
 from precede.checker.core.model_calls.hidden_state import Snapshot, find_variables
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.value_keys import UnknownTag
@@ -39,6 +39,8 @@ RECEIVE, SEND, INTERNAL_CALL, FACTS = range(4)
 
 FORK_SECONDS, SPAWN_SECONDS = 0.02, 1.0
 """Workers start when the calls so far have taken this long: for each forked worker, or for all spawned ones."""
+CALLS_BEFORE_WORKERS = FULLY_CHECKED_CALLS
+"""They wait for the first full checks and the analysis of the model's code, which forked workers then inherit."""
 MIN_SHARED_SECONDS = 0.001
 """A batch that takes less time is not shared."""
 BLOCK_SECONDS = 0.02
@@ -131,7 +133,7 @@ class ParallelCaller:
         self._is_spawned = False
         self._may_spawn = self._is_inspected = False
         self._starts: Counter[bool] = Counter()
-        self._seconds_here = 0.0
+        self._seconds_here, self._calls_here = 0.0, 0
         self._seconds_per_call: dict[int, float] = {}
         self._merged: Counter[bool] = Counter()
         self._setting: tuple[Any, ...] = ()
@@ -195,6 +197,7 @@ class ParallelCaller:
         values = self._space.make_calls(kind, requests, interrupted)
         seconds = time.perf_counter() - started
         self._seconds_here += seconds
+        self._calls_here += len(requests)
         self._record_time(kind, seconds, len(requests))
         return values
 
@@ -279,6 +282,8 @@ class ParallelCaller:
         self._pool, watch, space = None, active_monitor(), self._space
         count = min(watch.limits.worker_count, cpu_count()) if watch else 1  # more would only take turns
         if self.is_alone or watch is None or count < 2 or seconds < count * FORK_SECONDS:
+            return
+        if self._calls_here < CALLS_BEFORE_WORKERS:
             return
         from precede.checker.core.model_calls.portability import compares_identities, depends_on_interpreter
         from precede.checker.support.process_pool import ProcessPool

@@ -216,7 +216,8 @@ class Closure:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped.
 
         The workers call the model for the next batches while this process runs `build_sends`, and then builds the
-        steps of the earliest batch. While a second thread runs that kernel, this one serves the workers.
+        steps of the earliest batch. With more than two processors, a second thread runs that kernel while this one
+        serves the workers.
         """
         space, begun = self.space, deque[tuple[Array, CallBatch]]()
         ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD  # a built batch may switch to sampling, or drop states
@@ -230,7 +231,7 @@ class Closure:
             space.caller.collect(begun[0][1])
 
         def run_kernel(kernel: Callable[[], object]) -> None:
-            if ahead > 1 and begun and begun[0][1].blocks:
+            if ahead > 1 and self.watch.limits.worker_count > 2 and begun and begun[0][1].blocks:
                 self._threads.run([[kernel]], 2, meanwhile=serve_workers)
             else:
                 kernel()

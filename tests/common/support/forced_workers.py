@@ -31,7 +31,7 @@ def force_workers(monkeypatch, start="fork", block_size=8, processors=2):
     monkeypatch.setattr(threading, "active_count", lambda: 1 + len(set(threading.enumerate()) - existing_threads))
     for module in (portable, parallel_calls):
         monkeypatch.setattr(module, "cpu_count", lambda: processors)
-    for name in ("FORK_SECONDS", "SPAWN_SECONDS", "MIN_SHARED_SECONDS"):
+    for name in ("FORK_SECONDS", "SPAWN_SECONDS", "MIN_SHARED_SECONDS", "CALLS_BEFORE_WORKERS"):
         monkeypatch.setattr(parallel_calls, name, 0)
     for name in ("FIRST_BLOCK_SIZE", "MAX_BLOCK_SIZE"):
         monkeypatch.setattr(parallel_calls, name, block_size)

@@ -210,8 +210,8 @@ def test_merging_blocks_while_a_kernel_runs_changes_no_result(start, limit, monk
 
     monkeypatch.setattr(parallel_calls.ParallelCaller, "collect", collect_when_ready)
     monkeypatch.setattr("precede.checker.search.histories.closure.BATCH_SIZE", 32)
-    force_workers(monkeypatch, start)
-    assert run_check("ks", 2, engine="histories", **limit) == run_check("ks", 1, engine="histories", **limit)
+    force_workers(monkeypatch, start, processors=3)
+    assert run_check("ks", 3, engine="histories", **limit) == run_check("ks", 1, engine="histories", **limit)
     assert sum(early) > 50
 
 
