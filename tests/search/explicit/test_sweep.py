@@ -17,7 +17,7 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit import explore, iter_states
 from precede.checker.support.errors import UsageError
-from precede.checker.tlc import compare_results, run_tlc
+from precede.checker.tlc import compare_results, require_expressible, run_tlc
 from precede.models.catalog import CATALOG
 from reference_explorer import ReferenceExplorer, to_direct_state
 
@@ -28,12 +28,15 @@ DIRECT = tuple(name for name, model in CATALOG.items() if model().direct)
 """Models whose global states are process states and packets, and nothing else."""
 
 
-def random_configuration(seed: int, models: tuple[str, ...]) -> ModelCalls:
-    """Return the first random combination of model, readings and small bounds that is valid."""
+def random_configuration(seed: int, models: tuple[str, ...], for_tlc: bool = False) -> ModelCalls:
+    """Return the first valid random combination of model, readings and small bounds; `for_tlc`, one that TLA+ has."""
     choose = random.Random(seed)
     while True:
         with suppress(UsageError):  # some readings forbid self-addressed messages
-            return draw_configuration(choose, models)
+            calls = draw_configuration(choose, models)
+            if for_tlc:
+                require_expressible(calls.loaded.name, calls.loaded.readings, calls.bounds)
+            return calls
 
 
 def draw_configuration(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
@@ -66,7 +69,7 @@ def test_engine_and_reference_explorer_agree(seed: int) -> None:
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 @pytest.mark.parametrize("seed", range(100))
 def test_engine_and_tlc_agree(seed: int) -> None:
-    calls = random_configuration(seed, ("rst", "ks", "jang"))
+    calls = random_configuration(seed, ("rst", "ks", "jang"), for_tlc=True)
     claims = calls.model.claims
     engine_result = explore(calls, calls.bounds, claims)
     tlc_result = run_tlc(calls.loaded.name, calls.loaded.readings, calls.bounds, claims)
