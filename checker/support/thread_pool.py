@@ -22,10 +22,12 @@ class _Schedule:
         self._ready: deque[Callable[[], object]] = deque()
         self._running = 0
         self._changed = threading.Condition()
+        self.has_begun = threading.Event()
 
     def work(self) -> None:
         """Run tasks until all have been started. An error cancels the rest."""
         try:
+            self.has_begun.set()
             while task := self._take():
                 task()
                 with self._changed:
@@ -75,6 +77,8 @@ class ThreadPool:
             except RuntimeError:  # the system allows no more threads
                 self.close()
                 self.count = 1
+            if helpers and meanwhile is not int:
+                schedule.has_begun.wait(1)  # else `meanwhile` keeps the interpreter lock, and the tasks start late
             meanwhile()
             schedule.work()
         finally:

@@ -107,7 +107,8 @@ class ResultBlock(NamedTuple):
     """The results of one block of calls, as stored by a worker process. Its numbers and indices are its own.
 
     `values` is what `StateSpace.make_calls` returned. `states`, `copies` and `messages` are the keys of the values that
-    the results added. `most`: the most alternatives, deliveries and packets in one result.
+    the results added; `headers` and `named` describe those copies. `most`: the most alternatives, deliveries and
+    packets in one result.
     """
 
     values: Sequence[int]
@@ -115,6 +116,8 @@ class ResultBlock(NamedTuple):
     copied: array[int]
     delivered: array[int]
     kinds: dict[int, int]
+    headers: array[int]
+    named: list[list[int]]
     states: list[Any]
     copies: list[Any]
     messages: list[Any]
@@ -187,7 +190,7 @@ class ResultStore:
                 if len(packets) > self.max_transmitted:
                     self.max_transmitted = len(packets)
                     self.calls.require_few_packets(packets)
-                new_copied.extend(map(self.copies.intern, packets))
+                new_copied.extend(map(self.intern_copy, packets))
             if messages:
                 if len(messages) > self.max_delivered:
                     self.max_delivered = len(messages)
@@ -195,6 +198,16 @@ class ResultStore:
                     recent = self._recent_messages.get(id(message))
                     new_delivered.append(recent[0] if recent else self._intern_message(message))
         return first
+
+    def intern_copy(self, copy: Packet | Signal) -> int:
+        """Return the number of a copy. A new one gets its header now, so that no other process need decode it."""
+        known = len(self.copies.keys)
+        if (number := self.copies.intern(copy)) == known:
+            payload = self._intern_message(copy.message) if isinstance(copy, Packet) else -1
+            self._new_headers.fromlist([copy.sender - 1, copy.to - 1, payload])
+            if self.forwards:
+                self._new_named.append([*map(self._intern_message, messages_in(copy.control))])
+        return number
 
     def _mark_next_answer(self, step: Step) -> None:
         """Record that the alternative which is stored next is optional, or delivers atomically."""
@@ -214,8 +227,7 @@ class ResultStore:
 
     def flush(self) -> None:
         """Bring the arrays up to date, except for the facts."""
-        listed = self.answers.size[0], self.copy_table.size[0], self.message_table.size[0]
-        if not self._new and listed == (self._flushed[0], len(self.copies), len(self.messages)):
+        if not self._new and not self._new_headers:
             return
         append(self.answers, *np.array(self._new, np.int32).reshape(-1, COLUMNS).T)
         append(self.copied, np.array(self._new_copied, np.int32))
@@ -225,16 +237,13 @@ class ResultStore:
                 self.kinds = np.pad(self.kinds, (0, last + 1))
             self.kinds[list(self._new_kinds)] = list(self._new_kinds.values())
             self.calls.delivers_atomically |= any(kind & ATOMIC for kind in self._new_kinds.values())
-        self._clear_pending()
-        self._flushed = tuple(int(table.size[0]) for table in (self.answers, self.copied, self.delivered))
-        new = self.copies[int(self.copy_table.size[0]) :]
-        payloads = [self._intern_message(c.message) if isinstance(c, Packet) else -1 for c in new]
-        append(self.copy_table, _ints([c.sender - 1 for c in new]), _ints([c.to - 1 for c in new]), _ints(payloads))
-        if self.forwards:
-            named = [[*map(self._intern_message, messages_in(c.control))] for c in new]
+        append(self.copy_table, *np.array(self._new_headers, np.int32).reshape(-1, 3).T)
+        if named := self._new_named:
             self.max_named = max([self.max_named, *map(len, named)])
             append(self.first_named, self.named.size[0] + np.cumsum([*map(len, named)]))
             append(self.named, _ints([message for messages in named for message in messages]))
+        self._clear_pending()
+        self._flushed = tuple(int(table.size[0]) for table in (self.answers, self.copied, self.delivered))
         new_messages = self.messages[int(self.message_table.size[0]) :]
         dests = _ints([self._set_numbers.get(m.dests, -1) for m in new_messages])
         senders, numbers = _ints([m.sender - 1 for m in new_messages]), _ints([m.number for m in new_messages])
@@ -243,6 +252,10 @@ class ResultStore:
     def _clear_pending(self) -> None:
         self._new, self._new_copied, self._new_delivered = array("i"), array("i"), array("i")
         self._new_kinds: dict[int, int] = {}
+        self._new_headers = array("i")
+        """For each new copy, its entry in `copy_table`."""
+        self._new_named: list[list[int]] = []
+        """If the model forwards: for each new copy, the messages in its control information."""
 
     def _intern_message(self, message: Message) -> int:
         """Return the number of a message. Most are the very object that an earlier call was given."""
@@ -262,7 +275,8 @@ class ResultStore:
         """Return the contents of a store that `for_block` made with so many states and copies."""
         new = self.states.keys[states:], self.copies.keys[copies:], self.messages.keys
         most = self.max_alternatives, self.max_delivered, self.max_transmitted
-        return ResultBlock(values, self._new, self._new_copied, self._new_delivered, self._new_kinds, *new, most)
+        steps = self._new, self._new_copied, self._new_delivered, self._new_kinds
+        return ResultBlock(values, *steps, self._new_headers, self._new_named, *new, most)
 
     def merge_block(self, block: ResultBlock, states: Array, copies: Array) -> list[int]:
         """Store the results of a block as if `store` were called for each, and return what it would.
@@ -274,15 +288,29 @@ class ResultStore:
         answers[:, 0] = np.concatenate([states, self.states.intern_keys(block.states)])[answers[:, 0]]
         answers[:, 3] += self._flushed[1] + len(self._new_copied)
         answers[:, 5] += self._flushed[2] + len(self._new_delivered)
-        copied = np.concatenate([copies, self.copies.intern_keys(block.copies)])[np.asarray(block.copied)]
+        messages = self.messages.intern_keys(block.messages)
+        copied = np.concatenate([copies, self._merge_copies(block, messages)])[np.asarray(block.copied)]
         self._new.frombytes(answers.tobytes())
         self._new_copied.frombytes(copied.astype(np.int32).tobytes())
-        self._new_delivered.frombytes(self.messages.intern_keys(block.messages)[np.asarray(block.delivered)].tobytes())
+        self._new_delivered.frombytes(messages[np.asarray(block.delivered)].tobytes())
         self._new_kinds |= {first + answer: kind for answer, kind in block.kinds.items()}
         most = self.max_alternatives, self.max_delivered, self.max_transmitted
         self.max_alternatives, self.max_delivered, self.max_transmitted = map(max, most, block.most)
         values = np.array(block.values, np.int64)
         return np.where(values >= 0, values + first, values).tolist()  # type: ignore[no-any-return]
+
+    def _merge_copies(self, block: ResultBlock, messages: Array) -> Array:
+        """Intern the copies that a block has added, and return their numbers. `messages` are those of its messages."""
+        known = len(self.copies)
+        numbers = self.copies.intern_keys(block.copies)
+        if len(self.copies) > known:
+            new = np.flatnonzero(numbers >= known)
+            headers = np.array(block.headers, np.int32).reshape(-1, 3)[new]
+            headers[:, 2] = np.append(messages, -1)[headers[:, 2]]  # a signal keeps its -1
+            self._new_headers.frombytes(headers.tobytes())
+            if self.forwards:
+                self._new_named += [messages[block.named[place]].tolist() for place in new]
+        return numbers
 
     def list_missing_facts(self) -> Array:
         """Return a request for each value whose facts are not stored: (state, -1), and then (0, copy)."""

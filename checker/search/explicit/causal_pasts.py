@@ -17,7 +17,7 @@ import numpy as np
 
 from precede.checker.support.native.kernels import inlined, kernel
 from .abstraction_levels import find_representative
-from .tables import mix
+from .tables import fold, mix
 
 NEGATIVE_INDICES = False
 
@@ -59,11 +59,11 @@ def is_same_past(pasts, one, other):
 
 @inlined
 def intern_past(pasts):
-    """Intern the past that was written at index `size`, and return its number."""
+    """Intern the past that was written at index `size`, and return its number. `step_prefetching` mirrors its hash."""
     new = pasts.size[0]
-    hash = mix(mix(np.uint64(1), pasts.owner[new]), pasts.timeline[new])
+    hash = fold(fold(np.uint64(1), pasts.owner[new]), pasts.timeline[new])
     for process in range(pasts.newest.shape[1]):
-        hash = mix(hash, pasts.newest[new, process])
+        hash = fold(hash, pasts.newest[new, process])
     for word in range(pasts.own.shape[1]):
         hash = mix(hash, pasts.own[new, word])
     mask = np.uint64(len(pasts.table) - 1)
@@ -187,6 +187,14 @@ def past_after_send(pasts, sends, timelines, dest_bits, slots_per_process, past,
 
 
 @inlined
+def newest_after_delivery(pasts, sends, past, event, process):
+    """Return the newest send of `process` that the owner of `past` knows once it has delivered `event`."""
+    mine = pasts.newest[past, process]
+    theirs = sends.known_as[event] if process == sends.sender[event] else pasts.newest[sends.past[event], process]
+    return theirs if sends.number[theirs] > sends.number[mine] else mine
+
+
+@inlined
 def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, past, event, depends):
     """Return the past of a process just after it has delivered the message of `event`. `depends` is -1 unless the order
     is semantic."""
@@ -196,13 +204,10 @@ def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, p
             timelines, sends, slots_per_process, pasts.timeline[past], event, 1, depends
         )
     before = sends.past[event]
-    sender = sends.sender[event]
-    slot = sender * slots_per_process + sends.number[event] - 1
+    slot = sends.sender[event] * slots_per_process + sends.number[event] - 1
     bits = dest_bits[sends.dests[event]]
     for process in range(pasts.newest.shape[1]):
-        theirs = sends.known_as[event] if process == sender else pasts.newest[before, process]
-        if sends.number[theirs] > sends.number[pasts.newest[new, process]]:
-            pasts.newest[new, process] = theirs
+        pasts.newest[new, process] = newest_after_delivery(pasts, sends, past, event, process)
         for word in range(pasts.own.shape[1]):
             pasts.known[new, process, word] |= pasts.known[before, process, word]
             pasts.cover[new, process, word] |= pasts.cover[before, process, word]
@@ -224,10 +229,16 @@ def past_of_deliveries(pasts, sends, past, destination):
     return sends.past[newest] if newest > 0 else destination
 
 
+@inlined
+def hash_send(past, dests, depends, earlier):
+    """Return the hash of a send event."""
+    return mix(fold(fold(fold(np.uint64(2), past), dests), depends), earlier)
+
+
 @kernel
 def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
     """Return the number of the event in which the owner of `past` sends its next message to the set `dests`."""
-    hash = mix(mix(mix(mix(np.uint64(2), past), dests), depends), earlier)
+    hash = hash_send(past, dests, depends, earlier)
     mask = np.uint64(len(sends.table) - 1)
     place = hash & mask
     while sends.table[place] != 0:

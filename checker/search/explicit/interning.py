@@ -13,7 +13,7 @@ import numpy as np
 
 from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import is_delivered
-from .tables import mix
+from .tables import fold, mix
 
 NEGATIVE_INDICES = False
 
@@ -62,15 +62,22 @@ def update_held(held, pasts, sends, slots_per_process, items, past, added):
 
 
 @inlined
+def hash_local(past_hash, model, held, earlier):
+    """Return the hash of a local state. It does not need the number of the past, and so can be predicted."""
+    return mix(fold(fold(past_hash, model), held), earlier)
+
+
+@inlined
 def intern_local(locals, pasts, sends, model, past, held, earlier):
     """Return the number of the local state with this model state, past, held list and send count at restart."""
-    hash = mix(mix(mix(mix(np.uint64(3), model), past), held), earlier)
+    hash = hash_local(pasts.hash[past], model, held, earlier)
     mask = np.uint64(len(locals.table) - 1)
     slot = hash & mask
     while locals.table[slot] != 0:
         old = locals.table[slot] - 1
         if (
-            locals.model[old] == model
+            locals.hash[old] == hash
+            and locals.model[old] == model
             and locals.past[old] == past
             and locals.held[old] == held
             and locals.earlier[old] == earlier
@@ -94,13 +101,19 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
     return new
 
 
+@inlined
+def hash_packet(event, copy, batch):
+    """Return the hash of a packet."""
+    return mix(fold(fold(np.uint64(4), batch), event), copy)
+
+
 @kernel
 def intern_packet(packets, sends, slots_per_process, processes, event, copy, sender, to, carried, batch):
     """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`.
 
     `batch` lists the further messages in it. It is stored in `carried`, unless that array is empty.
     """
-    hash = mix(mix(np.uint64(4) + np.uint64(8 * batch), event), copy)
+    hash = hash_packet(event, copy, batch)
     mask = np.uint64(len(packets.table) - 1)
     slot = hash & mask
     while packets.table[slot] != 0:

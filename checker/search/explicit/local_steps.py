@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from precede.checker.support.native.kernels import inlined, kernel, prefetch
+from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import (
     has_happened,
     intern_past,
@@ -50,6 +50,7 @@ from .protocol_tables import (
     stored_of,
     tail_of,
 )
+from .step_prefetching import prefetch_entries
 from .tables import CRASHED_ID, Array
 
 NEGATIVE_INDICES = False
@@ -114,6 +115,8 @@ class StepBatch(NamedTuple):
     kind: Array  # SENDING, RECEIVING or INTERNAL
     dests: Array  # the destination set of a send
     answer: Array  # the call's first alternative in `CallResults`, or -1
+    past_slot: Array  # scratch of `step_prefetching`: where the step's new past is predicted to be in the hash index
+    local_slot: Array  # the same for its new local state
     result: Array  # output: the first step built, WAITS or WAITS_NEEDLESSLY
 
 
@@ -230,7 +233,7 @@ def build_step(
                 arrives = False  # the own copy stays in transit
     if arrives and current > 0 and is_addressed(rules, sends, current, owner):
         added = current
-    if items != 0 or added > 0:
+    if items != 0 or (added > 0 and not is_delivered(pasts, sends, per_process, past, added)):
         items = update_held(held, pasts, sends, per_process, items, past, added)
     if protocol.forwards or protocol.partial_sends:
         tail = 0
@@ -279,51 +282,6 @@ def intern_start(model, process, pasts, sends, locals, rules, state_facts):
     return local
 
 
-@inlined
-def prefetch_past(pasts, past):
-    """Start loading a causal past."""
-    prefetch(pasts.owner, past)
-    prefetch(pasts.timeline, past)
-    prefetch(pasts.newest, past)
-    prefetch(pasts.own, past)
-    prefetch(pasts.known, past)
-    prefetch(pasts.cover, past)
-
-
-@inlined
-def prefetch_work(work, soon, later, pasts, sends, locals):
-    """Start loading the local state and send event of the entry `later`, and the pasts of the entry `soon`."""
-    local, event = work.local[later], work.hand[later]
-    prefetch(locals.past, local)
-    prefetch(locals.held, local)
-    prefetch(locals.earlier, local)
-    prefetch(sends.past, event)
-    prefetch(sends.dests, event)
-    prefetch(sends.sender, event)
-    prefetch(sends.number, event)
-    prefetch(sends.earlier, event)
-    prefetch(sends.before, event)
-    prefetch(sends.known_as, event)
-    prefetch_past(pasts, locals.past[work.local[soon]])
-    prefetch_past(pasts, sends.past[work.hand[soon]])
-
-
-@inlined
-def prefetch_answer(answers, state_facts, soon, later):
-    """Start loading the model's answer `later`, and the facts of the state in the answer `soon`; -1 for none."""
-    if later >= 0:
-        prefetch(answers.state, later)
-        prefetch(answers.more, later)
-        prefetch(answers.depends, later)
-        prefetch(answers.first, later)
-        prefetch(answers.length, later)
-        prefetch(answers.first_delivered, later)
-        prefetch(answers.delivered, later)
-    if soon >= 0 and answers.state[soon] < len(state_facts.strange):
-        prefetch(state_facts.strange, answers.state[soon])
-        prefetch(state_facts.asserted, answers.state[soon])
-
-
 @kernel
 def build_steps(
     work, incoming, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
@@ -334,9 +292,9 @@ def build_steps(
     `incoming` is empty, or has for each entry the list of the messages that the received packet carries.
     """
     for index in range(begin, end):
-        soon, later = min(index + 3, end - 1), min(index + 6, end - 1)
-        prefetch_work(work, soon, later, pasts, sends, locals)
-        prefetch_answer(answers, state_facts, work.answer[soon], work.answer[later])
+        prefetch_entries(
+            work, index, end, pasts, sends, locals, packets, answers, copied, state_facts, rules.per_process
+        )
         answer = work.answer[index]
         if answer < 0:
             continue

@@ -320,7 +320,8 @@ class ParallelCaller:
 
         space, calls = self._space, self._space.calls
         arguments = space.bounds, space.scenario, space.model.check_facts
-        setup = calls.loaded, calls.bounds, calls.is_mutable, type(space), arguments, space.tracks_delivery_order
+        flags = calls.is_mutable, space.model.forwards, space.tracks_delivery_order
+        setup = calls.loaded, calls.bounds, type(space), arguments, flags
         try:
             remove_patch()  # the worker inserts its own probes
             reachable = [value for _, value in find_variables(calls.model).values()]
@@ -405,9 +406,9 @@ def _prepare_spawned(workers: int, data: bytes) -> Handler:
     """Build the state space that `ParallelCaller._pickle_space` describes, and return the worker's function."""
     from precede.checker.core.loading.transfer import load_with_code
 
-    (loaded, bounds, is_mutable, space_class, arguments, tracks_order), table = load_with_code(data)
+    (loaded, bounds, space_class, arguments, flags), table = load_with_code(data)
     calls = ModelCalls(loaded, bounds)
-    calls.is_mutable = is_mutable
+    calls.is_mutable, calls.forwards, tracks_order = flags
     space = space_class(calls, *arguments)
     if tracks_order:
         space.track_delivery_order()

@@ -161,7 +161,7 @@ class StateSpace(Storage):
             self.starts = np.array(starts, np.int32)
         if self.calls.detects_crashes:
             everyone = range(1, self.processes + 1)
-            notices = [[self.model.copies.intern(Signal(p, to, Crashed(p))) for to in everyone] for p in everyone]
+            notices = [[self.model.intern_copy(Signal(p, to, Crashed(p))) for to in everyone] for p in everyone]
             self.protocol = self.protocol._replace(notices=np.array(notices, np.int32))
         return row
 
@@ -372,12 +372,12 @@ class StateSpace(Storage):
         self._build_batch(work, incoming, run)
         return work.result
 
-    def build_sends(self, wanted: Array) -> None:
-        """Build the send steps of these local states from cached calls."""
+    def build_sends(self, wanted: Array, run: KernelRunner = call) -> None:
+        """Build the send steps of these local states from cached calls; `run` is as in `build_receipts`."""
         width = self.choices.shape[1]
         work = new_step_batch(len(wanted) * width)
         call_batches.prepare_sends(wanted, self.send_cache, self.pasts, self.locals, self.choices, work)
-        self._build_batch(work)
+        self._build_batch(work, run=run)
         self.locals.sends[wanted] = int(self.send_steps.size[0]) + width * np.arange(len(wanted))
         append(self.send_steps, work.result)
 

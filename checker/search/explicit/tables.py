@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from precede.checker.support.native.kernels import kernel
+from precede.checker.support.native.kernels import kernel, prefetch
 
 NEGATIVE_INDICES = False
 
@@ -24,8 +24,9 @@ MAX_LOAD = 0.6
 NON_COLUMN_FIELDS = ("table", "kinds", "weight", "size")
 """The fields of a table that do not have one element for each entry."""
 
-SPARE_FACTOR, MAX_SPARE_CAPACITY = 4, 1 << 22
+SPARE_FACTOR, MAX_SPARE_LENGTH = 8, 11_000_000
 """A table of medium size moves to arrays that are this much too long. Unused pages cost nothing, and save copies."""
+PAGE_BYTES = 4096
 REALLOCATE_ABOVE = 1 << 17
 """Larger tables grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
 
@@ -252,7 +253,7 @@ def reserve_hashed(struct: Any, extra: int) -> Any:
         return struct
     table = new_hash_index(needed)
     if needed > REALLOCATE_ABOVE and len(struct.hash) < (capacity := int(len(table) * MAX_LOAD) + 1):
-        struct = _reallocate(struct, SPARE_FACTOR * capacity if capacity < MAX_SPARE_CAPACITY else capacity)
+        struct = _reallocate(struct, max(capacity, min(SPARE_FACTOR * capacity, MAX_SPARE_LENGTH)))
     reserve(struct, extra)
     rehash(table, struct.hash, int(struct.size[0]))
     if not isinstance(struct, Sends) or struct.weight[0] == 0:  # full pasts need no representatives
@@ -271,6 +272,13 @@ def _reallocate(struct: Any, length: int) -> Any:
             columns[name][:size] = array[:size]
             array.resize((0, *array.shape[1:]), refcheck=False)
     return struct._replace(**columns)
+
+
+def _touch_pages(struct: Any, begin: int, end: int) -> None:
+    """Make the system provide the memory of the unused entries `begin` to `end - 1`, by writing to each page."""
+    for name, array in zip(struct._fields, struct, strict=True):
+        if name not in NON_COLUMN_FIELDS:
+            array[begin:end].reshape(-1)[:: PAGE_BYTES // array.itemsize] = 0
 
 
 def reserve_map(struct: IntMap, extra: int) -> IntMap:
@@ -294,10 +302,17 @@ def mix(hash, value):  # type: ignore[no-untyped-def]
 
 
 @kernel
+def fold(hash, value):  # type: ignore[no-untyped-def]
+    """Add a 32-bit value to a hash, more cheaply than `mix`. The last round of a hash must be a `mix`."""
+    return (hash + np.uint64(value)) * np.uint64(0x9E3779B97F4A7C15)
+
+
+@kernel
 def rehash(table, hashes, size):  # type: ignore[no-untyped-def]
     """Insert all entries into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for entry in range(size):
+        prefetch(table, hashes[min(entry + 16, size - 1)] & mask)
         slot = hashes[entry] & mask
         while table[slot] != 0:
             slot = (slot + np.uint64(1)) & mask
@@ -391,6 +406,7 @@ class Storage:
         self.joints = JointStates(ints(n), ints(), hashes(), table(), size())
         self.joint_steps = JointSteps(ints(n), ints(), ints(), size())
         self.known_steps, self.receive_cache, self.send_cache = new_map(), new_map(), new_map()
+        self._next_entries: list[tuple[Any, int, int]] = []
 
     def reserve_steps(self, steps: int, delivered: int, transmitted: int, held: int) -> None:
         """Reserve capacity for `steps` local steps. The other arguments are upper bounds for a single step."""
@@ -403,3 +419,12 @@ class Storage:
         self.packets = reserve_hashed(self.packets, steps * transmitted + 1)
         reserve(self.steps, steps)
         reserve(self.local_packets, steps * transmitted)
+        self._next_entries = [
+            (table, int(table.size[0]) + extra, int(table.size[0]) + extra + steps)
+            for table, extra in ((self.pasts, pasts), (self.locals, steps + 1))
+        ]
+
+    def touch_next_pages(self) -> None:
+        """Prepare the memory after that of the last `reserve_steps`. Another thread may be building those steps."""
+        for entries in self._next_entries:
+            _touch_pages(*entries)

@@ -30,7 +30,7 @@ from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import KernelRunner, StateSpace
 from ..explicit.tables import Array, reserve, reserve_hashed
 from . import symmetry, violations
-from .index import index_events, index_locals, index_packets
+from .index import index_events, index_locals, index_packets, list_senders
 from .pairing import drop_blocked, pair_late, pair_locals, pair_packets
 from .symmetry import EVERY_ORBIT, MAX_FULL_CHECK_PAIRS, checksum_receipts, checksum_sends, hash_events, new_symmetry
 from .tables import CHECK_ONLY, iter_pair_batches, new_index, new_pair_buffer
@@ -166,16 +166,16 @@ class Closure:
             reserve(entries, size - int(entries.size[0]))
             entries.size[0] = size
 
-    def _call_sends(self, new: PendingRanges) -> Callable[[], None] | None:
+    def _call_sends(self, new: PendingRanges) -> Callable[[KernelRunner], None] | None:
         """Index the new local states, and call the model for their sends and internal steps.
 
         Returns the function that builds those steps; None if stopped.
         """
         space = self.space
         begin, end = new.locals
-        own = np.arange(begin, end, dtype=np.int32)
-        known = space.sends.number[space.pasts.newest[space.locals.past[begin:end]]].sum(axis=1)
-        senders = own[(known < space.bounds.sends) & (space.locals.sent[begin:end] < space.per_process)]
+        senders = np.empty(end - begin, np.int32)
+        limits = space.bounds.sends, space.per_process
+        senders = senders[: list_senders(begin, end, space.pasts, space.sends, space.locals, *limits, senders)]
         first, *rest = np.array_split(senders, 1 + len(senders) * space.system.width // 10_000)  # to report progress
         if (
             not space.call_sends(first, self.watch.is_interrupted, partial(self._add_to_index, new))
@@ -184,15 +184,17 @@ class Closure:
             return None
         if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in rest):
             return None
-        others = own[self.index.locals.frontier[begin:end] != 0] if space.system.has_internal else own[:0]
+        others = senders[:0]
+        if space.system.has_internal:
+            others = np.arange(begin, end, dtype=np.int32)[self.index.locals.frontier[begin:end] != 0]
         internal = space.call_internals(others, self.watch.is_interrupted)
         return None if internal is None else partial(self._build_sends, senders, others, internal)
 
-    def _build_sends(self, senders: Array, others: Array, internal: Array) -> None:
+    def _build_sends(self, senders: Array, others: Array, internal: Array, run_kernel: KernelRunner) -> None:
         """Build and check the sends of the local states `senders`, and the internal steps of `others`."""
         space = self.space
         first_new = int(space.locals.size[0])
-        space.build_sends(senders)
+        space.build_sends(senders, run_kernel)
         others, internal = others[internal[0] >= 0], internal.compress(internal[0] >= 0, axis=1)
         space.build_internals_and_faults(others, internal)
         self._grow_index()
@@ -212,7 +214,7 @@ class Closure:
             space.locals,
         )  # fmt: skip
 
-    def _process_pairs(self, new: PendingRanges, build_sends: Callable[[], None]) -> bool:
+    def _process_pairs(self, new: PendingRanges, build_sends: Callable[[KernelRunner], None]) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped.
 
         The workers call the model for the next batches while this process runs `build_sends`, and then builds the
@@ -221,6 +223,7 @@ class Closure:
         """
         space, begun = self.space, deque[tuple[Array, CallBatch]]()
         ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD  # a built batch may switch to sampling, or drop states
+        has_thread = ahead > 1 and self.watch.limits.worker_count > 2
         batches = filter(len, self._iter_batches(new))
 
         def begin_batches(count: int) -> None:
@@ -231,13 +234,13 @@ class Closure:
             space.caller.collect(begun[0][1])
 
         def run_kernel(kernel: Callable[[], object]) -> None:
-            if ahead > 1 and self.watch.limits.worker_count > 2 and begun and begun[0][1].blocks:
-                self._threads.run([[kernel]], 2, meanwhile=serve_workers)
+            if has_thread and any(batch.blocks for _, batch in begun):
+                self._threads.run([[kernel, space.touch_next_pages]], 2, meanwhile=serve_workers)
             else:
                 kernel()
 
-        begin_batches(ahead)
-        build_sends()
+        begin_batches(1 if has_thread else ahead)
+        build_sends(run_kernel)
         while begun:
             begin_batches(ahead + 1)
             pairs, batch = begun.popleft()

@@ -152,6 +152,18 @@ def count_known_sends(numbers, newest):
 
 
 @kernel
+def list_senders(begin, end, pasts, sends, locals, max_sends, max_sends_each, senders):
+    """Write into `senders` the local states from `begin` to `end - 1` that may still send, and return their number."""
+    count = 0
+    for local in range(begin, end):
+        known = count_known_sends(sends.number, pasts.newest[locals.past[local]])
+        if known < max_sends and locals.sent[local] < max_sends_each:
+            senders[count] = local
+            count += 1
+    return count
+
+
+@kernel
 def find_frontier_with(frontiers, owner, newest, event):
     """Return the frontier `newest` with the owner's entry replaced by `event`; 0 if it is not in the index.
 

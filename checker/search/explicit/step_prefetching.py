@@ -1,0 +1,126 @@
+"""Kernels that start loading what `local_steps.build_steps` will need a few entries later. They change no result.
+
+Building a step mostly waits for memory, and each address depends on the load before it: a local state leads to its
+past, the past to a slot of a hash index, and the slot to the entries that are compared. So each of these stages runs
+further ahead than the next. The slots are predicted for the usual steps: a receipt that delivers just its message, and
+a send that is new and delivers nothing. A wrong prediction costs a useless load.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, prefetch
+from .causal_pasts import hash_send, newest_after_delivery
+from .interning import hash_local, hash_packet
+from .tables import fold, mix
+
+NEGATIVE_INDICES = False
+
+STAGE_DISTANCE = 4
+"""The number of entries by which each stage is ahead of the next."""
+
+
+@inlined
+def prefetch_arguments(work, index, sends, locals, answers):
+    """Start loading the local state, the received send event and the model's answer of an entry."""
+    local, event, answer = work.local[index], work.hand[index], work.answer[index]
+    prefetch(locals.past, local)
+    prefetch(locals.held, local)
+    prefetch(locals.earlier, local)
+    prefetch(sends.past, event)
+    prefetch(sends.dests, event)
+    prefetch(sends.sender, event)
+    prefetch(sends.number, event)
+    prefetch(sends.earlier, event)
+    prefetch(sends.before, event)
+    prefetch(sends.known_as, event)
+    prefetch(answers.state, answer)
+    prefetch(answers.more, answer)
+    prefetch(answers.depends, answer)
+    prefetch(answers.first, answer)
+    prefetch(answers.length, answer)
+    prefetch(answers.first_delivered, answer)
+    prefetch(answers.delivered, answer)
+
+
+@inlined
+def prefetch_past(pasts, past):
+    """Start loading a causal past."""
+    prefetch(pasts.owner, past)
+    prefetch(pasts.timeline, past)
+    prefetch(pasts.newest, past)
+    prefetch(pasts.own, past)
+    prefetch(pasts.known, past)
+    prefetch(pasts.cover, past)
+
+
+@inlined
+def predict_past_hash(pasts, sends, slots_per_process, past, delivered, sent):
+    """Return the hash of the past after delivering the event `delivered`, or if that is 0, after sending `sent`."""
+    owner = pasts.owner[past]
+    hash = fold(fold(np.uint64(1), owner), pasts.timeline[past])
+    for process in range(pasts.newest.shape[1]):
+        if delivered > 0:
+            hash = fold(hash, newest_after_delivery(pasts, sends, past, delivered, process))
+        else:
+            hash = fold(hash, sent if process == owner else pasts.newest[past, process])
+    slot = sends.sender[delivered] * slots_per_process + sends.number[delivered] - 1  # -1 for the event 0
+    for word in range(pasts.own.shape[1]):
+        hash = mix(hash, pasts.own[past, word] | np.uint64(slot >> 6 == word) << np.uint64(slot & 63))
+    return hash
+
+
+@inlined
+def prefetch_slot(table, hash):
+    """Start loading the slot of a hash index at which the search for `hash` begins, and return that slot."""
+    slot = hash & np.uint64(len(table) - 1)
+    prefetch(table, slot)
+    return slot
+
+
+@inlined
+def prefetch_slots(work, index, sent, pasts, sends, locals, packets, answers, copied, slots_per_process):
+    """Start loading the slots that an entry will search. If it is a send, `sent` is its predicted event."""
+    local, event, answer = work.local[index], work.hand[index], work.answer[index]
+    past, earlier = locals.past[local], locals.earlier[local]
+    past_hash = predict_past_hash(pasts, sends, slots_per_process, past, event, sent)
+    work.past_slot[index] = prefetch_slot(pasts.table, past_hash)
+    local_hash = hash_local(past_hash, answers.state[answer], locals.held[local], earlier)
+    work.local_slot[index] = prefetch_slot(locals.table, local_hash)
+    if event == 0:
+        prefetch_slot(sends.table, hash_send(past, work.dests[index], answers.depends[answer], earlier))
+        for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
+            prefetch_slot(packets.table, hash_packet(sent, copied.items[place], 0))
+
+
+@inlined
+def prefetch_compared(struct, slot):
+    """Start loading the hashes of the entries of a table that a search from `slot` compares."""
+    while struct.table[slot] != 0:
+        prefetch(struct.hash, struct.table[slot] - 1)
+        slot = (slot + 1) & (len(struct.table) - 1)
+
+
+@inlined
+def prefetch_entries(work, index, end, pasts, sends, locals, packets, answers, copied, state_facts, slots_per_process):
+    """Run each stage for its entry of `work`, just before the entry `index` is built. Entries stop at `end`."""
+    ahead = index + 4 * STAGE_DISTANCE
+    if ahead < end and work.answer[ahead] >= 0:
+        prefetch_arguments(work, ahead, sends, locals, answers)
+    ahead -= STAGE_DISTANCE
+    if ahead < end and work.answer[ahead] >= 0:
+        prefetch_past(pasts, locals.past[work.local[ahead]])
+        prefetch_past(pasts, sends.past[work.hand[ahead]])
+        prefetch(state_facts.strange, answers.state[work.answer[ahead]])
+        prefetch(state_facts.asserted, answers.state[work.answer[ahead]])
+    ahead -= STAGE_DISTANCE
+    if ahead < end and work.answer[ahead] >= 0:
+        sent = sends.size[0] + ahead - index
+        prefetch_slots(work, ahead, sent, pasts, sends, locals, packets, answers, copied, slots_per_process)
+    ahead -= STAGE_DISTANCE
+    if ahead < end and work.answer[ahead] >= 0:
+        prefetch_compared(pasts, work.past_slot[ahead])
+        prefetch_compared(locals, work.local_slot[ahead])
