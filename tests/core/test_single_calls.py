@@ -171,6 +171,34 @@ def test_set_order_is_found_where_values_or_iterators_let_it_show(name: str, tmp
         calls.internal(1, LATE)
 
 
+SKIPS_AN_EXCEPTION = [
+    "any(1 // (3 - x) == 0 for x in S)", "all(1 // (3 - x) for x in S)",
+    "any(1 // (3 - x) == 0 for T in (S, S) for x in T)", "any(1 // (3 - x) == 0 for x in {x: 0 for x in S})",
+    "any(1 // (k - x) == 0 for x in S for k in range(3, 4))",
+    "any(1 // (3 - x) == 0 for x in each(S))", "for x in S:\n    if 1 // (3 - x) == 0:\n        return 1",
+    "for x in S:\n    assert x < 3\n    if x == 1:\n        return 1",
+    "for T in [S]:\n    for x in T:\n        if 1 // (3 - x) == 0:\n            return 1",
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("body", SKIPS_AN_EXCEPTION)
+def test_an_exception_that_only_the_order_of_a_set_avoids_is_found(body: str, tmp_path: Path) -> None:
+    calls = after_early_calls(body, tmp_path, HELPERS)
+    with pytest.raises(ModelError, match="iteration order of a set"):
+        calls.internal(1, LATE)
+
+
+@pytest.mark.parametrize("items", ["sorted(S)", "itertools.count(1)", "range(1, 10**18)"])
+def test_an_early_exit_from_a_fixed_order_evaluates_nothing_more(items: str, tmp_path: Path) -> None:
+    calls = after_early_calls(f"any(1 // (3 - x) == 0 for x in {items})", tmp_path)
+    assert count_repetitions(calls, LATE) == 0
+
+
+def test_the_iterable_of_any_is_not_evaluated_again_if_that_has_an_effect(tmp_path: Path) -> None:
+    calls = after_early_calls("todo = [S, S]\nreturn any(x for x in todo.pop()), len(todo)", tmp_path)
+    assert calls.internal(1, LATE)[0].state == (True, 1)
+
+
 def test_pairs_with_one_key_make_a_dict_depend_on_their_order(tmp_path: Path) -> None:
     calls = after_early_calls("dict(S)[0]", tmp_path, early=(frozenset({(0, 1), (1, 1)}), False))
     with pytest.raises(ModelError, match="iteration order of a set"):

@@ -26,6 +26,8 @@ was used that would be loose if there were one."""
 
 seen = [0]
 
+MAX_SKIPPED_RANGE = 100
+
 TEXT_CALLS = ("ascii", "format", "format_map", "print", "repr", "str")
 UNORDERED_METHODS = SET_METHODS | {"difference_update", "intersection_update", "symmetric_difference_update"}
 """The methods that iterate over an argument, and do not depend on its order."""
@@ -84,6 +86,19 @@ def loose(value: Any) -> Any:
     if type(value) is not dict and isinstance(value, _SETS) and len(value) > 1:
         seen[0] |= LOOSE_MADE
     return value
+
+
+def skippable(value: Any, is_nested: bool) -> Any:
+    """Return the items of `value` that `early_exits` evaluates: none if they may never end, or if their order is fixed
+    and the loop is not part of a nest of loops."""
+    if isinstance(value, _SETS) or (seen[0] & LOOSE_MADE and type(value) in _LOOSE_TYPES):
+        return value
+    if is_nested and (type(value) in _LOOSE_TYPES or isinstance(value, tuple | list | deque)):
+        return value
+    if is_nested and type(value) is range:
+        return value[:MAX_SKIPPED_RANGE]
+    ordered(value)
+    return ()
 
 
 def called(function: Any) -> Any:

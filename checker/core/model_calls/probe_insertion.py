@@ -2,8 +2,8 @@
 
 Every iteration gets a probe: `for`, comprehensions, unpacking, `*`, and the arguments of library functions. The
 exceptions are those that provably hide the order: a comprehension without effects that builds a set or feeds `any`,
-`all` or `sum`, and a loop that `Effects.is_order_free` accepts. The probes are constants of the new code, so the
-model's modules do not change.
+`all` or `sum`, and a loop that `Effects.is_order_free` accepts; `early_exits` covers what those skip. The
+probes are constants of the new code, so the model's modules do not change.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from typing import Any
 
 from ..bytecode import nested_code
 from . import order_probes as probes
+from .early_exits import copy_generator, copy_loop
 from .effects import LIBRARY_METHODS, UNKNOWN, Comprehension, Effects, Scope, assigned_value, is_label_code, walk
 from .reachable import NotAnalysable, ReachableObjects, compile_quietly
 
@@ -81,6 +82,10 @@ def _use_order(node: ast.expr) -> ast.expr:
     return _call(probes.ordered, node)
 
 
+def _select_skippable(iterable: ast.expr, is_nested: bool) -> ast.expr:
+    return _call(probes.skippable, iterable, ast.Constant(is_nested))
+
+
 _Edit = list[Any]
 """The functions that turn a node, whose children are edited already, into its replacement."""
 
@@ -120,6 +125,7 @@ class _ProbePlanner:
                 if id(node) not in self._free_loops and self._effects.is_order_free(scope, node):
                     fills = any(map(_fills_loose_value, walk(node)))
                     self._free_loops |= dict.fromkeys(map(id, walk(node)), probes.loose if fills else None)
+                    self._plan_returns(node)
                 self._probe(node.iter, self._free_loops.get(id(node), probes.ordered))
                 self._edit(node, _check_loop_target if not self._gives_tuples(node.iter) else _check_inner_targets)
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
@@ -217,12 +223,33 @@ class _ProbePlanner:
         parts = [part for child in ast.iter_child_nodes(node) for part in _children(child) if part is not first]
         if not self._effects.may_ignore_order or any(self._effects.occur_in(self._scope, part) for part in parts):
             probe = probes.ordered
+        call = self._scope.parents[id(node)]
+        if probe is None and isinstance(node, ast.GeneratorExp) and self._scope.calls(call, any, all):
+            if self._effects.occur_in(self._scope, first):
+                probe = probes.ordered
+            else:
+                self._plan_short_circuit(call, node)
         for clause in node.generators:
             self._probe(clause.iter, probe)
         tuples = [self._gives_tuples(clause.iter) for clause in node.generators]
         if isinstance(node, ast.DictComp) and probe is probes.loose and not _has_distinct_keys(node, tuples[0]):
             self._edit(node, _collect_pairs)
         self._edit(node, lambda new: _check_clause_targets(new, tuples))
+
+    def _plan_short_circuit(self, call: ast.AST, generator: ast.GeneratorExp) -> None:
+        """Evaluate all items of a generator when this call of `any` or `all` stops early."""
+        rest = copy_generator(generator, _select_skippable)
+        if self._scope.calls(call, any):
+            self._edit(call, lambda new: ast.BoolOp(ast.And(), [new, rest]))
+        else:
+            self._edit(call, lambda new: ast.BoolOp(ast.Or(), [new, ast.UnaryOp(ast.Not(), rest)]))
+
+    def _plan_returns(self, loop: ast.For) -> None:
+        """Run a loop over all its items before each `return` in it."""
+        for node in walk(loop):
+            if isinstance(node, ast.Return):
+                whole = copy_loop(loop, _select_skippable)
+                self._edit(node, lambda new, whole=whole: [whole, new])
 
     def _is_only_iterated(self, node: ast.ListComp) -> bool:
         """Return whether a list goes into a variable whose every use has a probe or is blind to the order."""
