@@ -67,6 +67,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield exercise_symmetry_sampling
     yield exercise_spark_tasks
     yield exercise_digest_hash
+    yield exercise_page_touching
     yield partial(run_command, "check null --sends 4 --engine states")  # with large levels
 
 
@@ -168,3 +169,12 @@ def exercise_digest_hash() -> None:
     from precede.checker.simulation.random_streams import hash_triple
 
     hash_triple(1, 2, 3)
+
+
+def exercise_page_touching() -> None:
+    """Call the kernel that only large searches with three or more workers need."""
+    import numpy as np
+
+    from precede.checker.search.explicit.tables import touch_pages
+
+    touch_pages(np.zeros(1, np.uint8))

@@ -28,12 +28,20 @@ from precede.models import Fact, Joint, Message, Packet, Signal, State, Step
 from .local_steps import Copies
 from .protocol_tables import ATOMIC, OPTIONAL
 from .successors import MAX_ALTERNATIVES
-from .tables import Array, CallResults, FactMasks, Messages, Pool, append
+from .tables import (
+    FIRST_COPY,
+    FIRST_DELIVERY,
+    RESULT_COLUMNS,
+    STATE,
+    Array,
+    CallResults,
+    FactMasks,
+    Messages,
+    Pool,
+    append,
+)
 
 Value = TypeVar("Value")
-
-COLUMNS = len(CallResults._fields) - 1
-"""The number of integers that one alternative occupies in `CallResults`."""
 
 MAX_RECENT_MESSAGES = 1 << 12
 _ENCODED: Any = object()
@@ -138,9 +146,9 @@ class ResultStore:
         self._words = words
         self._start_tables([b""], [], keeps_values=True)
         self.no_dependency = -1
-        """The entry of `CallResults.depends` for a step without `depends_on`; see `track_delivery_order`."""
+        """The entry in the column DEPENDS for a step without `depends_on`; see `track_delivery_order`."""
         self._set_numbers = {dests: number for number, dests in enumerate(sets)}
-        self.answers = CallResults(_empty(), _empty(), _empty(), _empty(), _empty(), _empty(), _empty(), _counter())
+        self.answers = CallResults(np.zeros((0, RESULT_COLUMNS), np.int32), _counter())
         self.copied = Pool(_empty(), _counter())
         self.delivered = Pool(_empty(), _counter())
         self.copy_table = Copies(_empty(), _empty(), _empty(), _counter())
@@ -175,7 +183,7 @@ class ResultStore:
             self._update_max_alternatives(len(alternatives))
         new, new_copied, new_delivered = self._new, self._new_copied, self._new_delivered
         first, copied, delivered = self._flushed
-        first += len(new) // COLUMNS
+        first += len(new) // RESULT_COLUMNS
         last = alternatives[-1]
         for step in alternatives:
             state, packets, messages, depends, _ = step
@@ -211,7 +219,7 @@ class ResultStore:
 
     def _mark_next_answer(self, step: Step) -> None:
         """Record that the alternative which is stored next is optional, or delivers atomically."""
-        answer = self._flushed[0] + len(self._new) // COLUMNS
+        answer = self._flushed[0] + len(self._new) // RESULT_COLUMNS
         is_optional, is_atomic = type(step) is OptionalStep, type(step.delivered) is AtomicDelivery
         self._new_kinds[answer] = OPTIONAL * is_optional | ATOMIC * is_atomic
 
@@ -229,7 +237,7 @@ class ResultStore:
         """Bring the arrays up to date, except for the facts."""
         if not self._new and not self._new_headers:
             return
-        append(self.answers, *np.array(self._new, np.int32).reshape(-1, COLUMNS).T)
+        append(self.answers, np.array(self._new, np.int32).reshape(-1, RESULT_COLUMNS))
         append(self.copied, np.array(self._new_copied, np.int32))
         append(self.delivered, np.array(self._new_delivered, np.int32))
         if self._new_kinds:
@@ -283,11 +291,11 @@ class ResultStore:
 
         `states` and `copies` are our numbers for the values with which the block's store began.
         """
-        first = self._flushed[0] + len(self._new) // COLUMNS
-        answers = np.array(block.answers, np.int32).reshape(-1, COLUMNS)
-        answers[:, 0] = np.concatenate([states, self.states.intern_keys(block.states)])[answers[:, 0]]
-        answers[:, 3] += self._flushed[1] + len(self._new_copied)
-        answers[:, 5] += self._flushed[2] + len(self._new_delivered)
+        first = self._flushed[0] + len(self._new) // RESULT_COLUMNS
+        answers = np.array(block.answers, np.int32).reshape(-1, RESULT_COLUMNS)
+        answers[:, STATE] = np.concatenate([states, self.states.intern_keys(block.states)])[answers[:, STATE]]
+        answers[:, FIRST_COPY] += self._flushed[1] + len(self._new_copied)
+        answers[:, FIRST_DELIVERY] += self._flushed[2] + len(self._new_delivered)
         messages = self.messages.intern_keys(block.messages)
         copied = np.concatenate([copies, self._merge_copies(block, messages)])[np.asarray(block.copied)]
         self._new.frombytes(answers.tobytes())

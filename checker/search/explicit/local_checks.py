@@ -16,6 +16,7 @@ from precede.checker.core.incarnations import NAME_ONLY
 from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import is_deliverable, past_of_deliveries
 from .message_lookup import matches_id
+from .tables import DELIVERY_COUNT, FIRST_DELIVERY, MORE
 
 NEGATIVE_INDICES = False
 
@@ -86,14 +87,14 @@ def delays_needlessly(pasts, sends, held, locals, local, answers, answer, delive
             ready = False
             alternative = answer
             while alternative >= 0:
-                first = answers.first_delivered[alternative]
-                for place in range(first, first + answers.delivered[alternative]):
+                first = answers.rows[alternative, FIRST_DELIVERY]
+                for place in range(first, first + answers.rows[alternative, DELIVERY_COUNT]):
                     message = delivered.items[place]
                     if matches_id(sends, event, messages, message) and (
                         messages.tag[message] == NAME_ONLY or messages.dests[message] == sends.dests[event]
                     ):
                         ready = True
-                alternative = alternative + 1 if answers.more[alternative] != 0 else -1
+                alternative = alternative + 1 if answers.rows[alternative, MORE] != 0 else -1
             if not ready:
                 return True
         item = held.rest[item]

@@ -51,7 +51,7 @@ from .protocol_tables import (
     tail_of,
 )
 from .step_prefetching import prefetch_entries
-from .tables import CRASHED_ID, Array
+from .tables import COPY_COUNT, CRASHED_ID, DELIVERY_COUNT, DEPENDS, FIRST_COPY, FIRST_DELIVERY, MORE, STATE, Array
 
 NEGATIVE_INDICES = False
 
@@ -65,7 +65,7 @@ NONE = -3
 """Values of `LocalStates.sends`, `internal` and `fault` that are not step numbers."""
 
 IN_ORDER = -2
-"""In `CallResults.depends`: the order is causal, and the step's deliveries are added to the process's timeline."""
+"""In the column DEPENDS: the order is causal, and the step's deliveries are added to the process's timeline."""
 
 SIMULTANEOUS = 1
 """In `Timelines.depends` of such a delivery: it is made atomically with the one before it."""
@@ -148,7 +148,7 @@ def build_step(
     per_process = rules.per_process
     past = locals.past[local]
     owner = pasts.owner[past]
-    depends = answers.depends[answer]
+    depends = answers.rows[answer, DEPENDS]
     marks = protocol.kinds[answer] if answer < len(protocol.kinds) else 0
     flags = marks & OPTIONAL
     if depends > 0 and not has_happened(depends, timelines.length[pasts.timeline[past]]):
@@ -161,9 +161,9 @@ def build_step(
         past = past_after_internal(pasts, timelines, sends, per_process, past, depends)
     items = locals.held[local]
     stored = stored_of(held, items) if protocol.forwards else 0
-    first = answers.first_delivered[answer]
+    first = answers.rows[answer, FIRST_DELIVERY]
     unchecked = 0  # the deliveries of an atomic step are checked when all are made
-    for place in range(first, first + answers.delivered[answer]):
+    for place in range(first, first + answers.rows[answer, DELIVERY_COUNT]):
         message = delivered.items[place]
         event = find_event(pasts, sends, held, items, past, current, messages, message, rules, kind != SENDING)
         if event <= 0 and protocol.forwards:
@@ -193,8 +193,9 @@ def build_step(
             flags |= CAUSAL_ORDER
     step = steps.size[0]
     steps.first[step] = local_packets.size[0]
-    steps.length[step] = answers.length[answer]
-    for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
+    first_copy, copy_count = answers.rows[answer, FIRST_COPY], answers.rows[answer, COPY_COUNT]
+    steps.length[step] = copy_count
+    for place in range(first_copy, first_copy + copy_count):
         copy = copied.items[place]
         message = copies.message[copy]
         event = 0
@@ -226,7 +227,7 @@ def build_step(
     added = 0
     arrives = kind == RECEIVING or (kind == SENDING and rules.takes_own)
     if arrives and kind == SENDING:
-        for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
+        for place in range(first_copy, first_copy + copy_count):
             copy = copied.items[place]
             message = copies.message[copy]
             if copies.to[copy] == owner and message >= 0 and matches_id(sends, current, messages, message):
@@ -247,7 +248,7 @@ def build_step(
             )  # fmt: skip
         items = replace_tail(held, items, tail, protocol.events)
     size = locals.size[0]
-    new = intern_local(locals, pasts, sends, answers.state[answer], past, items, locals.earlier[local])
+    new = intern_local(locals, pasts, sends, answers.rows[answer, STATE], past, items, locals.earlier[local])
     if locals.size[0] > size:
         if rules.judge_facts:
             locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
@@ -256,7 +257,7 @@ def build_step(
         ):
             locals.flags[new] |= NEEDLESS_DELAY
     flags |= locals.flags[new]
-    more = answers.more[answer] != 0
+    more = answers.rows[answer, MORE] != 0
     steps.next[step] = new
     steps.flags[step] = flags
     steps.alternative[step] = step + 1 if more else -1
@@ -293,7 +294,7 @@ def build_steps(
     """
     for index in range(begin, end):
         prefetch_entries(
-            work, index, end, pasts, sends, locals, packets, answers, copied, state_facts, rules.per_process
+            work, index, end, pasts, sends, locals, packets, answers, delivered, copied, state_facts, rules.per_process
         )
         answer = work.answer[index]
         if answer < 0:
@@ -307,7 +308,7 @@ def build_steps(
                 current = np.int64(
                     intern_send(
                         pasts, sends, timelines, locals.past[local], work.dests[index],
-                        answers.depends[answer], locals.earlier[local],
+                        answers.rows[answer, DEPENDS], locals.earlier[local],
                     )
                 )  # fmt: skip
             more = build_step(

@@ -15,7 +15,7 @@ import numpy as np
 from precede.checker.support.native.kernels import inlined, prefetch
 from .causal_pasts import hash_send, newest_after_delivery
 from .interning import hash_local, hash_packet
-from .tables import fold, mix
+from .tables import COPY_COUNT, DEPENDS, FIRST_COPY, FIRST_DELIVERY, STATE, fold, mix
 
 NEGATIVE_INDICES = False
 
@@ -37,22 +37,13 @@ def prefetch_arguments(work, index, sends, locals, answers):
     prefetch(sends.earlier, event)
     prefetch(sends.before, event)
     prefetch(sends.known_as, event)
-    prefetch(answers.state, answer)
-    prefetch(answers.more, answer)
-    prefetch(answers.depends, answer)
-    prefetch(answers.first, answer)
-    prefetch(answers.length, answer)
-    prefetch(answers.first_delivered, answer)
-    prefetch(answers.delivered, answer)
+    prefetch(answers.rows, answer)
 
 
 @inlined
 def prefetch_past(pasts, past):
-    """Start loading a causal past."""
-    prefetch(pasts.owner, past)
-    prefetch(pasts.timeline, past)
+    """Start loading what a causal past knows of sends."""
     prefetch(pasts.newest, past)
-    prefetch(pasts.own, past)
     prefetch(pasts.known, past)
     prefetch(pasts.cover, past)
 
@@ -88,11 +79,12 @@ def prefetch_slots(work, index, sent, pasts, sends, locals, packets, answers, co
     past, earlier = locals.past[local], locals.earlier[local]
     past_hash = predict_past_hash(pasts, sends, slots_per_process, past, event, sent)
     work.past_slot[index] = prefetch_slot(pasts.table, past_hash)
-    local_hash = hash_local(past_hash, answers.state[answer], locals.held[local], earlier)
+    local_hash = hash_local(past_hash, answers.rows[answer, STATE], locals.held[local], earlier)
     work.local_slot[index] = prefetch_slot(locals.table, local_hash)
     if event == 0:
-        prefetch_slot(sends.table, hash_send(past, work.dests[index], answers.depends[answer], earlier))
-        for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
+        prefetch_slot(sends.table, hash_send(past, work.dests[index], answers.rows[answer, DEPENDS], earlier))
+        first = answers.rows[answer, FIRST_COPY]
+        for place in range(first, first + answers.rows[answer, COPY_COUNT]):
             prefetch_slot(packets.table, hash_packet(sent, copied.items[place], 0))
 
 
@@ -105,17 +97,25 @@ def prefetch_compared(struct, slot):
 
 
 @inlined
-def prefetch_entries(work, index, end, pasts, sends, locals, packets, answers, copied, state_facts, slots_per_process):
+def prefetch_entries(
+    work, index, end, pasts, sends, locals, packets, answers, delivered, copied, state_facts, slots_per_process
+):
     """Run each stage for its entry of `work`, just before the entry `index` is built. Entries stop at `end`."""
     ahead = index + 4 * STAGE_DISTANCE
     if ahead < end and work.answer[ahead] >= 0:
         prefetch_arguments(work, ahead, sends, locals, answers)
     ahead -= STAGE_DISTANCE
     if ahead < end and work.answer[ahead] >= 0:
-        prefetch_past(pasts, locals.past[work.local[ahead]])
+        past = locals.past[work.local[ahead]]
+        prefetch(pasts.owner, past)
+        prefetch(pasts.timeline, past)
+        prefetch(pasts.own, past)
+        prefetch_past(pasts, past)
         prefetch_past(pasts, sends.past[work.hand[ahead]])
-        prefetch(state_facts.strange, answers.state[work.answer[ahead]])
-        prefetch(state_facts.asserted, answers.state[work.answer[ahead]])
+        answer = work.answer[ahead]
+        prefetch(delivered.items, answers.rows[answer, FIRST_DELIVERY])
+        prefetch(state_facts.strange, answers.rows[answer, STATE])
+        prefetch(state_facts.asserted, answers.rows[answer, STATE])
     ahead -= STAGE_DISTANCE
     if ahead < end and work.answer[ahead] >= 0:
         sent = sends.size[0] + ahead - index

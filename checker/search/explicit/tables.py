@@ -9,6 +9,7 @@ bit for each possible message. A *copy* is the model's packet for one destinatio
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -26,9 +27,13 @@ NON_COLUMN_FIELDS = ("table", "kinds", "weight", "size")
 
 SPARE_FACTOR, MAX_SPARE_LENGTH = 8, 11_000_000
 """A table of medium size moves to arrays that are this much too long. Unused pages cost nothing, and save copies."""
-PAGE_BYTES = 4096
+
 REALLOCATE_ABOVE = 1 << 17
 """Larger tables grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
+
+PAGE_BYTES = 4096
+MAX_TOUCHED = 50_000
+"""The most entries of a table whose memory is prepared before they are needed."""
 
 CRASHED_ID = 0
 """The number of the model state that stands for a crashed process."""
@@ -173,17 +178,18 @@ class JointSteps(NamedTuple):
 
 
 class CallResults(NamedTuple):
-    """The steps that model calls returned, one entry for each alternative: the new model state, and slices of the pools
-    of transmitted copies and of delivered messages."""
+    """The steps that model calls returned, one row for each alternative: a row is read as a whole, at random.
 
-    state: Array
-    more: Array  # whether another alternative follows
-    depends: Array  # number of the event it depends on; -1 where the order is causal
-    first: Array  # with `length`: the slice of transmitted copies
-    length: Array
-    first_delivered: Array  # with `delivered` as length: the slice of delivered messages
-    delivered: Array
+    Its columns: the new model state; whether another alternative follows; the number of the event that it depends on
+    (-1 where the order is causal); and its slices of the pools of transmitted copies and of delivered messages.
+    """
+
+    rows: Array  # (RESULT_COLUMNS)
     size: Array
+
+
+RESULT_COLUMNS = 7
+STATE, MORE, DEPENDS, FIRST_COPY, COPY_COUNT, FIRST_DELIVERY, DELIVERY_COUNT = range(RESULT_COLUMNS)
 
 
 class Messages(NamedTuple):
@@ -223,7 +229,7 @@ def new_hash_index(capacity: int, dtype: Any = np.int32) -> Array:
     length = 64
     while length * MAX_LOAD < capacity:
         length *= 2
-    return np.zeros(length, dtype)
+    return np.full(length, 0, dtype)  # memory that is read before it is written may lose its huge pages
 
 
 def reserve(struct: Any, extra: int) -> None:
@@ -253,7 +259,7 @@ def reserve_hashed(struct: Any, extra: int) -> Any:
         return struct
     table = new_hash_index(needed)
     if needed > REALLOCATE_ABOVE and len(struct.hash) < (capacity := int(len(table) * MAX_LOAD) + 1):
-        struct = _reallocate(struct, max(capacity, min(SPARE_FACTOR * capacity, MAX_SPARE_LENGTH)))
+        struct = _reallocate(struct, capacity)
     reserve(struct, extra)
     rehash(table, struct.hash, int(struct.size[0]))
     if not isinstance(struct, Sends) or struct.weight[0] == 0:  # full pasts need no representatives
@@ -263,8 +269,18 @@ def reserve_hashed(struct: Any, extra: int) -> Any:
     return struct._replace(table=table, kinds=kinds)
 
 
-def _reallocate(struct: Any, length: int) -> Any:
-    """Move the table to new arrays of `length` entries, freeing each old array as soon as it is copied."""
+def reserve_large(struct: Any, extra: int) -> Any:
+    """Like `reserve`, but faster for a table that may grow large. Return the table that replaces it."""
+    needed = int(struct.size[0]) + extra
+    if needed > max(REALLOCATE_ABOVE, len(struct[0])):
+        return _reallocate(struct, needed + needed // 2)
+    reserve(struct, extra)
+    return struct
+
+
+def _reallocate(struct: Any, capacity: int) -> Any:
+    """Move the table to new arrays of at least `capacity` entries, freeing each old array as soon as it is copied."""
+    length = max(capacity, min(SPARE_FACTOR * capacity, MAX_SPARE_LENGTH))
     size, columns = int(struct.size[0]), {}
     for name, array in zip(struct._fields, struct, strict=True):
         if name not in NON_COLUMN_FIELDS:
@@ -274,11 +290,11 @@ def _reallocate(struct: Any, length: int) -> Any:
     return struct._replace(**columns)
 
 
-def _touch_pages(struct: Any, begin: int, end: int) -> None:
-    """Make the system provide the memory of the unused entries `begin` to `end - 1`, by writing to each page."""
-    for name, array in zip(struct._fields, struct, strict=True):
-        if name not in NON_COLUMN_FIELDS:
-            array[begin:end].reshape(-1)[:: PAGE_BYTES // array.itemsize] = 0
+@kernel
+def touch_pages(data):  # type: ignore[no-untyped-def]
+    """Make the system provide the memory of an unused array of bytes, by writing to each page."""
+    for place in range(0, len(data), PAGE_BYTES):
+        data[place] = 0
 
 
 def reserve_map(struct: IntMap, extra: int) -> IntMap:
@@ -406,7 +422,7 @@ class Storage:
         self.joints = JointStates(ints(n), ints(), hashes(), table(), size())
         self.joint_steps = JointSteps(ints(n), ints(), ints(), size())
         self.known_steps, self.receive_cache, self.send_cache = new_map(), new_map(), new_map()
-        self._next_entries: list[tuple[Any, int, int]] = []
+        self._next_entries: list[tuple[Any, slice]] = []
 
     def reserve_steps(self, steps: int, delivered: int, transmitted: int, held: int) -> None:
         """Reserve capacity for `steps` local steps. The other arguments are upper bounds for a single step."""
@@ -420,11 +436,13 @@ class Storage:
         reserve(self.steps, steps)
         reserve(self.local_packets, steps * transmitted)
         self._next_entries = [
-            (table, int(table.size[0]) + extra, int(table.size[0]) + extra + steps)
+            (table, slice(int(table.size[0]) + extra, int(table.size[0]) + extra + min(3 * steps, MAX_TOUCHED)))
             for table, extra in ((self.pasts, pasts), (self.locals, steps + 1))
         ]
 
-    def touch_next_pages(self) -> None:
-        """Prepare the memory after that of the last `reserve_steps`. Another thread may be building those steps."""
-        for entries in self._next_entries:
-            _touch_pages(*entries)
+    def touch_next_pages(self, must_stop: Callable[[], bool]) -> None:
+        """Prepare the memory that follows the entries of the last `reserve_steps`. Another thread may fill those."""
+        for table, entries in self._next_entries:
+            for name, array in zip(table._fields, table, strict=True):
+                if name not in NON_COLUMN_FIELDS and not must_stop():
+                    touch_pages(array[entries].reshape(-1).view(np.uint8))

@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import partial
 from itertools import islice
+from threading import Event
 from typing import NamedTuple
 
 import numpy as np
@@ -28,7 +29,7 @@ from ..explicit.enabled_actions import FIFO, UNORDERED
 from ..explicit.parallel_calls import CallBatch
 from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import KernelRunner, StateSpace
-from ..explicit.tables import Array, reserve, reserve_hashed
+from ..explicit.tables import Array, reserve, reserve_hashed, reserve_large
 from . import symmetry, violations
 from .index import index_events, index_locals, index_packets, list_senders
 from .pairing import drop_blocked, pair_late, pair_locals, pair_packets
@@ -160,11 +161,12 @@ class Closure:
     def _grow_index(self) -> None:
         """Give the index one entry for each local state, packet and event."""
         index, space = self.index, self.space
-        tables = (index.locals, space.locals), (index.packets, space.packets), (index.events, space.sends)
-        for entries, objects in tables:
-            size = int(objects.size[0])
-            reserve(entries, size - int(entries.size[0]))
+        grown = {}
+        for name, objects in ("locals", space.locals), ("packets", space.packets), ("events", space.sends):
+            entries, size = getattr(index, name), int(objects.size[0])
+            grown[name] = reserve_large(entries, size - int(entries.size[0]))
             entries.size[0] = size
+        self.index = index._replace(**grown)
 
     def _call_sends(self, new: PendingRanges) -> Callable[[KernelRunner], None] | None:
         """Index the new local states, and call the model for their sends and internal steps.
@@ -235,7 +237,7 @@ class Closure:
 
         def run_kernel(kernel: Callable[[], object]) -> None:
             if has_thread and any(batch.blocks for _, batch in begun):
-                self._threads.run([[kernel, space.touch_next_pages]], 2, meanwhile=serve_workers)
+                self._run_in_thread(kernel, serve_workers)
             else:
                 kernel()
 
@@ -250,6 +252,16 @@ class Closure:
             if self._must_stop():
                 return False
         return not self._must_stop()
+
+    def _run_in_thread(self, kernel: Callable[[], object], meanwhile: Callable[[], None]) -> None:
+        """Run a kernel in the second thread. If `meanwhile` ends first, prepare the memory for the next steps."""
+        has_ended = Event()
+
+        def run() -> None:
+            kernel()
+            has_ended.set()
+
+        self._threads.run([[run, partial(self.space.touch_next_pages, has_ended.is_set)]], 2, meanwhile)
 
     def _build_receipts(self, pairs: Array, run_kernel: KernelRunner) -> None:
         """Build the receive steps of these (local state, packet) pairs, and record their violations."""
