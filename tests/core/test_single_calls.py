@@ -126,7 +126,8 @@ HIDES_ORDER = [
     "sorted(S)", "min(S), max(x + 1 for x in S)", "sorted(S, key=lambda x: -x)", "frozenset(x + 1 for x in S)",
     "any(x > 1 for x in S), sum(x for x in S), len(S)", "frozenset({x: 2 * x for x in S}.items())",
     "frozenset({*S, 7}).union(x + 1 for x in S)", "frozenset(x for x in each(S))",
-    "l = [x for x in S if x]\nreturn tuple(sorted(l))", "for x in S:\n    if x > 2:\n        return True\nreturn False",
+    "l = [x for x in S if x]\nreturn tuple(sorted(l))", "for x in S:\n    if x > 3:\n        return True\nreturn False",
+    "any(x > y + 3 for x in S for y in S)", "for x in sorted(S):\n    if x > 1:\n        return True",
     "n = 0\nr = set()\nfor x in S:\n    y = x * x\n    n += y\n    r.add(y)\nreturn n, frozenset(r)",
     "d = {}\nfor x in S:\n    d[x % 2] = max(x, d.get(x % 2, 0))\nreturn frozenset(d.items())",
 ]  # fmt: skip
@@ -175,6 +176,8 @@ SKIPS_AN_EXCEPTION = [
     "any(1 // (3 - x) == 0 for x in S)", "all(1 // (3 - x) for x in S)",
     "any(1 // (3 - x) == 0 for T in (S, S) for x in T)", "any(1 // (3 - x) == 0 for x in {x: 0 for x in S})",
     "any(1 // (k - x) == 0 for x in S for k in range(3, 4))",
+    "any(1 // (3 - x) == 0 for _, T in enumerate([S]) for x in T)",
+    "any(any(1 // (6 - x - y) == 0 for y in S) for x in S)",
     "any(1 // (3 - x) == 0 for x in each(S))", "for x in S:\n    if 1 // (3 - x) == 0:\n        return 1",
     "for x in S:\n    assert x < 3\n    if x == 1:\n        return 1",
     "for T in [S]:\n    for x in T:\n        if 1 // (3 - x) == 0:\n            return 1",
@@ -192,6 +195,11 @@ def test_an_exception_that_only_the_order_of_a_set_avoids_is_found(body: str, tm
 def test_an_early_exit_from_a_fixed_order_evaluates_nothing_more(items: str, tmp_path: Path) -> None:
     calls = after_early_calls(f"any(1 // (3 - x) == 0 for x in {items})", tmp_path)
     assert count_repetitions(calls, LATE) == 0
+
+
+def test_an_early_exit_calls_no_function_of_the_model_more_often(tmp_path: Path) -> None:
+    before = "def reach(n): return n == 0 or any(reach(k) for k in {n - 1})"  # twice at each level would never end
+    assert count_repetitions(after_early_calls("reach(80)", tmp_path, before), LATE) == 0
 
 
 def test_the_iterable_of_any_is_not_evaluated_again_if_that_has_an_effect(tmp_path: Path) -> None:

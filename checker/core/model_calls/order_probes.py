@@ -24,9 +24,8 @@ SET_ORDER, ADDRESS, LOOSE_MADE, OTHER_ORDER = 1, 2, 4, 8
 """The bits: the order of a set was used; an address may have been used; a loose value was made; the order of a value
 was used that would be loose if there were one."""
 
-seen = [0]
-
-MAX_SKIPPED_RANGE = 100
+seen = [0, 0]
+"""The bits of this call, and those that count only once it leaves a loop early."""
 
 TEXT_CALLS = ("ascii", "format", "format_map", "print", "repr", "str")
 UNORDERED_METHODS = SET_METHODS | {"difference_update", "intersection_update", "symmetric_difference_update"}
@@ -88,15 +87,30 @@ def loose(value: Any) -> Any:
     return value
 
 
-def skippable(value: Any, is_nested: bool) -> Any:
-    """Return the items of `value` that `early_exits` evaluates: none if they may never end, or if their order is fixed
-    and the loop is not part of a nest of loops."""
-    if isinstance(value, _SETS) or (seen[0] & LOOSE_MADE and type(value) in _LOOSE_TYPES):
+def skippable(value: Any) -> Any:
+    """Record that a loop over `value` shows its order if it is left early: a skipped item might raise an exception."""
+    if type(value) not in _ordered_types:
+        before, seen[0] = seen[0], 0
+        ordered(value)
+        seen[:] = before, seen[0] | seen[1]
+    return value
+
+
+def skippable_loose(value: Any) -> Any:
+    """Record both `skippable` and `loose`."""
+    return skippable(loose(value))
+
+
+def left_early(result: Any = True) -> Any:
+    """Record that a loop is left early, and return `result`."""
+    seen[0] |= seen[1]
+    return result
+
+
+def if_set(value: Any) -> Any:
+    """Return `value` if it is a set. Else record that its order is used, and return no items."""
+    if isinstance(value, _SETS):
         return value
-    if is_nested and (type(value) in _LOOSE_TYPES or isinstance(value, tuple | list | deque)):
-        return value
-    if is_nested and type(value) is range:
-        return value[:MAX_SKIPPED_RANGE]
     ordered(value)
     return ()
 

@@ -2,8 +2,8 @@
 
 Every iteration gets a probe: `for`, comprehensions, unpacking, `*`, and the arguments of library functions. The
 exceptions are those that provably hide the order: a comprehension without effects that builds a set or feeds `any`,
-`all` or `sum`, and a loop that `Effects.is_order_free` accepts; `early_exits` covers what those skip. The
-probes are constants of the new code, so the model's modules do not change.
+`all` or `sum`, and a loop that `Effects.is_order_free` accepts. Leaving one of these early can still hide an
+exception, and is recorded. The probes are constants of the new code, so the model's modules do not change.
 """
 
 from __future__ import annotations
@@ -11,14 +11,24 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 from collections.abc import Iterator
+from copy import deepcopy
 from itertools import count
 from types import CodeType, FunctionType
 from typing import Any
 
 from ..bytecode import nested_code
 from . import order_probes as probes
-from .early_exits import copy_generator, copy_loop
-from .effects import LIBRARY_METHODS, UNKNOWN, Comprehension, Effects, Scope, assigned_value, is_label_code, walk
+from .effects import (
+    LIBRARY_METHODS,
+    READING_METHODS,
+    UNKNOWN,
+    Comprehension,
+    Effects,
+    Scope,
+    assigned_value,
+    is_label_code,
+    walk,
+)
 from .reachable import NotAnalysable, ReachableObjects, compile_quietly
 
 NESTED_CALLS = ("from_iterable", "starmap")
@@ -82,10 +92,6 @@ def _use_order(node: ast.expr) -> ast.expr:
     return _call(probes.ordered, node)
 
 
-def _select_skippable(iterable: ast.expr, is_nested: bool) -> ast.expr:
-    return _call(probes.skippable, iterable, ast.Constant(is_nested))
-
-
 _Edit = list[Any]
 """The functions that turn a node, whose children are edited already, into its replacement."""
 
@@ -123,9 +129,7 @@ class _ProbePlanner:
                 self._plan_call(node)
             case ast.For():
                 if id(node) not in self._free_loops and self._effects.is_order_free(scope, node):
-                    fills = any(map(_fills_loose_value, walk(node)))
-                    self._free_loops |= dict.fromkeys(map(id, walk(node)), probes.loose if fills else None)
-                    self._plan_returns(node)
+                    self._plan_free_loop(node)
                 self._probe(node.iter, self._free_loops.get(id(node), probes.ordered))
                 self._edit(node, _check_loop_target if not self._gives_tuples(node.iter) else _check_inner_targets)
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
@@ -153,6 +157,16 @@ class _ProbePlanner:
                         self._probe(operand, probes.shown)
             case ast.AsyncFunctionDef() | ast.withitem(_, ast.Tuple() | ast.List()):
                 raise NotAnalysable(ast.unparse(node))
+
+    def _plan_free_loop(self, loop: ast.For) -> None:
+        """Choose the probe for a loop whose order does not matter, and for the loops in it."""
+        fills = any(map(_fills_loose_value, walk(loop)))
+        probe = probes.loose if fills else None
+        for node in walk(loop):
+            if isinstance(node, ast.Return):
+                probe = probes.skippable_loose if fills else probes.skippable
+                self._edit(node, lambda new: ast.Return(_call(probes.left_early, new.value or ast.Constant(None))))
+        self._free_loops |= dict.fromkeys(map(id, walk(loop)), probe)
 
     def _plan_call(self, call: ast.Call) -> None:
         scope, callee = self._scope, call.func
@@ -225,10 +239,7 @@ class _ProbePlanner:
             probe = probes.ordered
         call = self._scope.parents[id(node)]
         if probe is None and isinstance(node, ast.GeneratorExp) and self._scope.calls(call, any, all):
-            if self._effects.occur_in(self._scope, first):
-                probe = probes.ordered
-            else:
-                self._plan_short_circuit(call, node)
+            probe = self._plan_short_circuit(call, node)
         for clause in node.generators:
             self._probe(clause.iter, probe)
         tuples = [self._gives_tuples(clause.iter) for clause in node.generators]
@@ -236,20 +247,31 @@ class _ProbePlanner:
             self._edit(node, _collect_pairs)
         self._edit(node, lambda new: _check_clause_targets(new, tuples))
 
-    def _plan_short_circuit(self, call: ast.AST, generator: ast.GeneratorExp) -> None:
-        """Evaluate all items of a generator when this call of `any` or `all` stops early."""
-        rest = copy_generator(generator, _select_skippable)
-        if self._scope.calls(call, any):
-            self._edit(call, lambda new: ast.BoolOp(ast.And(), [new, rest]))
-        else:
-            self._edit(call, lambda new: ast.BoolOp(ast.Or(), [new, ast.UnaryOp(ast.Not(), rest)]))
+    def _plan_short_circuit(self, call: ast.AST, generator: ast.GeneratorExp) -> Any:
+        """Plan what follows if this call of `any` or `all` stops early, and return the probe for the iterables.
 
-    def _plan_returns(self, loop: ast.For) -> None:
-        """Run a loop over all its items before each `return` in it."""
-        for node in walk(loop):
-            if isinstance(node, ast.Return):
-                whole = copy_loop(loop, _select_skippable)
-                self._edit(node, lambda new, whole=whole: [whole, new])
+        A simple generator is then evaluated on all its items, which costs less than to repeat the model's call.
+        """
+        is_simple = len(generator.generators) == 1 and all(map(self._is_simple, [*walk(generator)][1:]))
+        after = _call(probes.left_early)
+        if is_simple:
+            copy = deepcopy(generator)
+            copy.generators[0].iter = _call(probes.if_set, copy.generators[0].iter)
+            after = ast.Compare(ast.ListComp(copy.elt, copy.generators), [ast.IsNot()], [ast.Constant(None)])
+        if self._scope.calls(call, any):
+            self._edit(call, lambda new: ast.BoolOp(ast.And(), [new, after]))
+        else:
+            self._edit(call, lambda new: ast.BoolOp(ast.Or(), [new, ast.UnaryOp(ast.Not(), after)]))
+        return None if is_simple else probes.skippable
+
+    def _is_simple(self, node: ast.AST) -> bool:
+        """Return whether a node has no loop and no effect, and names no function of the model."""
+        if isinstance(node, ast.Call):
+            is_reading = isinstance(node.func, ast.Attribute) and node.func.attr in READING_METHODS
+            return is_reading or self._scope.calls(node, len, abs, isinstance, range, zip, enumerate)
+        if isinstance(node, ast.Attribute):
+            return node.attr not in self._effects.function_names
+        return not isinstance(node, Comprehension | ast.Lambda | ast.NamedExpr | ast.Yield | ast.YieldFrom)
 
     def _is_only_iterated(self, node: ast.ListComp) -> bool:
         """Return whether a list goes into a variable whose every use has a probe or is blind to the order."""
@@ -289,7 +311,7 @@ class _ProbePlanner:
         """Put `probe` around an expression, unless it is None or the syntax shows that it would record nothing."""
         if probe is None or isinstance(node, ast.Constant):
             return
-        if probe in (probes.ordered, probes.loose) and not always:
+        if probe in (probes.ordered, probes.loose, probes.skippable) and not always:
             if probe is probes.ordered and isinstance(node, ast.GeneratorExp):
                 self._consumers[id(node)] = probe
                 return

@@ -125,7 +125,7 @@ class SingleCaller:
         """Return the result of one call. Raises VariableChanged, and whatever the model raises."""
         if Patch.applied is not self._patch:
             self._patch.apply()
-        seen[0] = 0
+        seen[0] = seen[1] = 0
         for value in arguments:
             if id(value) not in self._immutable and type(value) is not Message:
                 arguments = (self._copy_each(*arguments),) if method == "joint" else self._copy_each(arguments)
