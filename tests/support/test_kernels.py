@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from precede.checker.support.native import kernels, runtime
 from precede.checker.support.native.kernels import flat, prefetch
 
-pytestmark = pytest.mark.filterwarnings("error")
+pytestmark = pytest.mark.filterwarnings("error", "default::ResourceWarning")  # the garbage may be an earlier test's
 
 
 class Inner(NamedTuple):
