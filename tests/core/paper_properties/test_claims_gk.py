@@ -95,11 +95,12 @@ def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vector
         pytest.param({"tested": "c"}, {"SZ": 1}, marks=pytest.mark.sweep),
         # Each delivery depends on the previous event of its process.
         pytest.param({"deliveries": "c"}, {}, marks=pytest.mark.sweep),
-        # MC grows at every send, so packets wait for messages outside the MC of the definition (FC).
-        pytest.param({"precedence": "b"}, {"PR1": 1, "L3-msg": 2, "L4-msg": 2, "FC": 2}, marks=pytest.mark.sweep),
+        # MC grows at every send, so packets wait for messages outside the MC of the definition (FC). Such a
+        # message is another sender's, who sends twice: with the delivery and the waiting copy's send, four steps.
+        pytest.param({"precedence": "b"}, {"PR1": 1, "L3-msg": 2, "L4-msg": 2, "FC": 4}, marks=pytest.mark.sweep),
         # A receipt merges PREV before CONC. Their sum then no longer counts the known messages (L2), as the matrix of
         # Raynal, Schiper and Toueg does (RST).
-        pytest.param({"order": "b"}, {"L2": 4, "L2-msg": 5, "RST": 4, "FC": 5}, marks=pytest.mark.sweep),
+        pytest.param({"order": "b"}, {"L2": 4, "L2-msg": 5, "RST": 4}, marks=pytest.mark.sweep),
         (
             # A send counts its message before it attaches the matrices.
             {"order": "c"},

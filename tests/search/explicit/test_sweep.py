@@ -9,12 +9,10 @@ from __future__ import annotations
 import random
 import shutil
 from contextlib import suppress
-from dataclasses import replace
 
 import pytest
 
 from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
-from precede.checker.core.limits import Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit import explore, iter_states
@@ -28,8 +26,6 @@ pytestmark = pytest.mark.sweep
 
 DIRECT = tuple(name for name, model in CATALOG.items() if model().direct)
 """Models whose global states are process states and packets, and nothing else."""
-MAX_REFERENCE_STATES = 1_000_000
-"""A configuration with more states gets one send less: the reference explorer would need many gigabytes."""
 
 
 def random_configuration(seed: int, models: tuple[str, ...], for_tlc: bool = False) -> ModelCalls:
@@ -60,8 +56,6 @@ def draw_configuration(choose: random.Random, models: tuple[str, ...]) -> ModelC
 @pytest.mark.parametrize("seed", range(200))
 def test_engine_and_reference_explorer_agree(seed: int) -> None:
     calls = random_configuration(seed, DIRECT)
-    if explore(calls, calls.bounds, ("Delivery",), limits=Limits(states=MAX_REFERENCE_STATES)).stop_reason:
-        calls = ModelCalls(calls.loaded, replace(calls.bounds, sends=calls.bounds.sends - 1))
     result = explore(calls, calls.bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"))
     found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
     assert set(iter_states(calls, calls.bounds)) == set(map(to_direct_state, found.states))
