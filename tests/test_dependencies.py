@@ -62,7 +62,7 @@ def output(*command, cwd, code=0):
 
 def install_and_use(folder, pins=()):
     """Install a copy of the sources into `folder`/environment, and use each large dependency once."""
-    for name in ("checker", "models", "proofs", "tla"):
+    for name in ("checker", "models", "proofs", "tla", ".ci"):  # the last has the build backend
         shutil.copytree(ROOT / name, folder / "source" / name, ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, folder / "source")

@@ -19,7 +19,7 @@ BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 FILE_HEADER = re.compile(r"(?:#|//|\\\*) ([\w.-]+\.[a-z]\w*)\n")
 r"""The first line of a block that is a file: `# a.py`, `// a.js` or `\* A.tla`. It is not written to the file."""
 VOLATILE = re.compile(r"(?:\d[\d,]*(\.\d+)?|\.\.\.) (?:s|x|MiB|GiB)\b| +")
-OUTPUT_OPTIONS = ("--trace", "--out", "-o")
+OUTPUT_OPTIONS = ("--write-spec", "--trace", "--out", "-o")
 """Options whose value is a file or folder that a command writes."""
 
 
@@ -87,7 +87,7 @@ def run_and_compare(command: Command, capsys: pytest.CaptureFixture[str]) -> Non
 def create_inputs(command: Command, before: list[Command], capsys: pytest.CaptureFixture[str]) -> None:
     """Create the missing input files of `command` by running the earlier commands that write them."""
     for word in " ".join(command.words).split():  # the command of --program has several words
-        writers = [other for other in before if word in other.outputs]
+        writers = [other for other in before if word.partition("/")[0] in other.outputs or word in other.outputs]
         if writers and word not in command.outputs and not Path(word).exists():
             create_inputs(writers[-1], before[: before.index(writers[-1])], capsys)
             run_and_compare(writers[-1], capsys)

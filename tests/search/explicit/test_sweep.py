@@ -9,6 +9,7 @@ from __future__ import annotations
 import random
 import shutil
 from contextlib import suppress
+from dataclasses import replace
 
 import pytest
 
@@ -56,6 +57,9 @@ def draw_configuration(choose: random.Random, models: tuple[str, ...]) -> ModelC
 @pytest.mark.parametrize("seed", range(200))
 def test_engine_and_reference_explorer_agree(seed: int) -> None:
     calls = random_configuration(seed, DIRECT)
+    bounds = calls.bounds
+    if calls.model.semantic and (bounds.processes, bounds.sends, bounds.self_addressed) == (3, 3, "network"):
+        calls = ModelCalls(calls.loaded, replace(bounds, sends=2))  # with three sends it would fill many gigabytes
     result = explore(calls, calls.bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"))
     found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
     assert set(iter_states(calls, calls.bounds)) == set(map(to_direct_state, found.states))
