@@ -122,6 +122,16 @@ USES_ORDER = [
     "try:\n    return any(1 // (x - 3) for x in S)\nexcept ZeroDivisionError:\n    return 0",
     "sum((1e16, 1.0, -1e16)[x % 3] for x in S)",
 ]  # fmt: skip
+SKIPS_AN_EXCEPTION = [
+    "any(1 // (3 - x) == 0 for x in S)", "all(1 // (3 - x) for x in S)",
+    "any(1 // (3 - x) == 0 for T in (S, S) for x in T)", "any(1 // (3 - x) == 0 for x in {x: 0 for x in S})",
+    "any(1 // (k - x) == 0 for x in S for k in range(3, 4))",
+    "any(1 // (3 - x) == 0 for _, T in enumerate([S]) for x in T)",
+    "any(any(1 // (6 - x - y) == 0 for y in S) for x in S)",
+    "any(1 // (3 - x) == 0 for x in each(S))", "for x in S:\n    if 1 // (3 - x) == 0:\n        return 1",
+    "for x in S:\n    assert x < 3\n    if x == 1:\n        return 1",
+    "for T in [S]:\n    for x in T:\n        if 1 // (3 - x) == 0:\n            return 1",
+]  # fmt: skip
 HIDES_ORDER = [
     "sorted(S)", "min(S), max(x + 1 for x in S)", "sorted(S, key=lambda x: -x)", "frozenset(x + 1 for x in S)",
     "any(x > 1 for x in S), sum(x for x in S), len(S)", "frozenset({x: 2 * x for x in S}.items())",
@@ -133,7 +143,7 @@ HIDES_ORDER = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize("body", USES_ORDER)
+@pytest.mark.parametrize("body", USES_ORDER + SKIPS_AN_EXCEPTION)
 def test_a_use_of_set_order_is_found_in_the_first_call_that_shows_it(body: str, tmp_path: Path) -> None:
     calls = after_early_calls(body, tmp_path, HELPERS)
     assert calls._single
@@ -172,23 +182,9 @@ def test_set_order_is_found_where_values_or_iterators_let_it_show(name: str, tmp
         calls.internal(1, LATE)
 
 
-SKIPS_AN_EXCEPTION = [
-    "any(1 // (3 - x) == 0 for x in S)", "all(1 // (3 - x) for x in S)",
-    "any(1 // (3 - x) == 0 for T in (S, S) for x in T)", "any(1 // (3 - x) == 0 for x in {x: 0 for x in S})",
-    "any(1 // (k - x) == 0 for x in S for k in range(3, 4))",
-    "any(1 // (3 - x) == 0 for _, T in enumerate([S]) for x in T)",
-    "any(any(1 // (6 - x - y) == 0 for y in S) for x in S)",
-    "any(1 // (3 - x) == 0 for x in each(S))", "for x in S:\n    if 1 // (3 - x) == 0:\n        return 1",
-    "for x in S:\n    assert x < 3\n    if x == 1:\n        return 1",
-    "for T in [S]:\n    for x in T:\n        if 1 // (3 - x) == 0:\n            return 1",
-]  # fmt: skip
-
-
-@pytest.mark.parametrize("body", SKIPS_AN_EXCEPTION)
-def test_an_exception_that_only_the_order_of_a_set_avoids_is_found(body: str, tmp_path: Path) -> None:
-    calls = after_early_calls(body, tmp_path, HELPERS)
-    with pytest.raises(ModelError, match="iteration order of a set"):
-        calls.internal(1, LATE)
+def test_a_call_is_repeated_if_it_returns_from_a_loop_over_a_set(tmp_path: Path) -> None:
+    calls = after_early_calls("for x in S:\n    if x > 2:\n        return True\nreturn False", tmp_path)
+    assert count_repetitions(calls, LATE) == 5  # once for each other order
 
 
 @pytest.mark.parametrize("items", ["sorted(S)", "itertools.count(1)", "range(1, 10**18)"])

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import gc
 import math
+import warnings
 from collections import namedtuple
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -14,7 +16,14 @@ from numpy.typing import NDArray
 from precede.checker.support.native import kernels, runtime
 from precede.checker.support.native.kernels import flat, prefetch
 
-pytestmark = pytest.mark.filterwarnings("error", "default::ResourceWarning")  # the garbage may be an earlier test's
+pytestmark = pytest.mark.filterwarnings("error")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def collect_earlier_garbage():
+    """A file that another module's test left open must not raise its warning here."""
+    with warnings.catch_warnings(action="ignore", category=ResourceWarning):
+        gc.collect()
 
 
 class Inner(NamedTuple):
