@@ -199,6 +199,7 @@ def test_no_child_process_survives_a_killed_command(ending, tmp_path):
     while _is_running(int(pid_file.read_text())) and time.monotonic() < deadline:
         time.sleep(0.05)
     assert not _is_running(int(pid_file.read_text()))
+    command.communicate(timeout=20)  # closes the pipes
 
 
 def _wait_for(path):

@@ -202,6 +202,7 @@ def test_the_command_prints_an_address_and_ends_with_ctrl_c(tmp_path):
         assert process.wait(timeout=30) == 0 and process.stderr.read() == ""
     finally:
         process.kill()
+        process.communicate(timeout=30)  # closes the pipes
 
 
 def test_a_port_in_use_gives_an_error(server, capsys):
