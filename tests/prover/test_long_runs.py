@@ -7,16 +7,21 @@ algorithm of Kshemkalyani and Singhal, and `Walrus` is a correct model with a bu
 """
 
 import inspect
+import signal
 import sys
+import time
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from precede import prove
+from precede.checker.core import stuck_calls
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import build_problem
 from precede.checker.core.semantics import Run
+from precede.checker.prover import long_runs
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.long_runs.model_code import ModelCode
@@ -25,6 +30,7 @@ from precede.checker.prover.long_runs.simulator import Simulator
 from precede.checker.prover.long_runs.workloads import random_traffic
 from precede.checker.support import formats
 from precede.checker.support.errors import ModelError
+from precede.models import Step
 from precede.models.bss import BSS
 from precede.models.ks import KS
 from provable_loops import Walrus
@@ -173,6 +179,37 @@ def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name,
     *before, last = ("CausalOrder" in run.take(event).wrong for event in simulator.schedule)
     assert not any(before) and last == is_wrong == (name == "null")
     assert is_wrong or not run.undelivered()
+
+
+class Spinning(BSS):
+    """Never returns from a receipt, and swallows exceptions meanwhile."""
+
+    def is_next(self, T, V, i):
+        while True:
+            with suppress(Exception):
+                sorted(T)
+
+
+def test_a_call_that_never_returns_cuts_its_run_short(monkeypatch):
+    monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
+    monkeypatch.setattr(long_runs, "CALL_GRACE_SECONDS", 0)
+    handler, tracer = signal.getsignal(signal.SIGVTALRM), sys.gettrace()
+    found = run_long_on(Spinning, effort=0)
+    assert found.violation is None and {run.stopped for run in found.runs} == {"a call did not return"}
+    assert signal.getsignal(signal.SIGVTALRM) is handler and signal.getitimer(signal.ITIMER_VIRTUAL) == (0, 0)
+    assert sys.gettrace() is tracer
+
+
+def test_a_slow_call_is_still_checked_after_the_budget(monkeypatch):
+    class Slow(BSS):
+        def receive(self, state, packet):
+            end = time.thread_time() + 0.1
+            while time.thread_time() < end:
+                sorted(packet.control)
+            return Step(state, (), (packet.message, packet.message))
+
+    monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
+    assert run_long(build_problem(Slow).calls, ["Integrity"], effort=0).violation.item == "Integrity"
 
 
 def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):

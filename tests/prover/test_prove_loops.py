@@ -133,6 +133,14 @@ def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, 
 
 
 @sweep
+def test_the_time_limit_ends_a_loop_that_only_the_random_runs_enter(tmp_path):
+    """The loop never ends at a sender's third message, which is beyond the bound of the first exploration."""
+    spinning = "if packet.message.number == 3: continue\n            buffer -= {packet}"
+    found = prove(write_mutant(tmp_path, "Walrus", "buffer -= {packet}", spinning), sends=2, time_limit=10)
+    assert (found.verdict, found.stopped) == ("open", "the time limit was reached") and found.result.holds_within_bound
+
+
+@sweep
 @pytest.mark.parametrize("new", [
     "break", "continue", "waits = True; break", "waits = True; kept.append(letter); continue",
     "waits = letter.to > 1 or waits",

@@ -16,6 +16,7 @@ from typing import Any
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name, select_properties
 from precede.checker.core.report import explain_incomplete
+from precede.checker.core.stuck_calls import poll_stuck_calls
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.checker.search.directed.driver import find_violations
 from precede.checker.search.directed.minimization import record_found_run
@@ -81,8 +82,10 @@ def prove_model(
     if needs_causal_order(problem):
         problem = replace(problem, properties=tuple(dict.fromkeys(("CausalOrder", *problem.properties))))
     outcome, started = Outcome(problem, seeds), time.monotonic()
+    attempt = _ProofAttempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text)
     try:
-        _ProofAttempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text).run()
+        with poll_stuck_calls(attempt.seconds_left):
+            attempt.run()
     except (TimeoutError, KeyboardInterrupt) as stop:
         timed_out = Stopped("the time limit was reached", StopReason.TIME_LIMIT)
         outcome.stopped = timed_out if isinstance(stop, TimeoutError) else INTERRUPTED
@@ -113,9 +116,10 @@ class _ProofAttempt:
 
     def _report_progress(self, text: str) -> None:
         self.on_text(text)
-        self._seconds_left()
+        self.seconds_left()
 
-    def _seconds_left(self) -> float | None:
+    def seconds_left(self) -> float | None:
+        """Return the seconds until the time limit, or None without one. Raises TimeoutError after it."""
         left = None if self.deadline is None else self.deadline - time.monotonic()
         if left is not None and left <= 0:
             raise TimeoutError
@@ -124,7 +128,7 @@ class _ProofAttempt:
     def _model_check(
         self, problem: Problem, properties: Sequence[str | UserProperty], max_states: int | None = None
     ) -> CheckOutcome:
-        limited = replace(problem, properties=tuple(properties), limits=Limits(max_states, self._seconds_left()))
+        limited = replace(problem, properties=tuple(properties), limits=Limits(max_states, self.seconds_left()))
         return check_problem(limited, lambda progress: self.on_text(format_progress(progress)))
 
     def run(self) -> None:
@@ -275,7 +279,7 @@ class _ProofAttempt:
         left = tuple(p for p, name in zip(self.problem.properties, outcome.names, strict=True) if name not in settled)
         for processes, sends in SEARCH_BOUNDS if left else ():
             bounds = replace(self.bounds, processes=processes, sends=sends, sends_per_process=None)
-            runs, seconds = SEARCH_RUNS * self.effort, self._seconds_left()
+            runs, seconds = SEARCH_RUNS * self.effort, self.seconds_left()
             found = find_violations(self.loaded, bounds, left, runs=runs, seconds=seconds, on_text=self.on_text)
             if found.violations:
                 outcome.violated, outcome.trace = list(found.violations), found.shortest

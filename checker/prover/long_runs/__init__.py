@@ -13,8 +13,10 @@ from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.result import Counterexample, Schedule
+from precede.checker.core.stuck_calls import poll_stuck_calls
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.support.errors import ConfigurationError, ModelError, PropertyError
+from precede.checker.support.progress import counted
 from .model_code import LineCoverage, ModelCode
 from .monitor import MAX_PAST, Violation, reads_past
 from .simulator import Simulator
@@ -22,6 +24,8 @@ from .workloads import Workload, plan_workloads
 
 MAX_TRACE, MAX_SEMANTIC_TRACE = 300, 20
 """The maximum length of a recorded counterexample. A trace stores explicit causal pasts, which are expensive."""
+CALL_GRACE_SECONDS = 10.0
+"""Processor time beyond a run's budget in which a slow call may still return, so that its step is checked."""
 
 
 class RunSize(NamedTuple):
@@ -35,7 +39,7 @@ class RunSize(NamedTuple):
     stopped: str | None
 
     def __str__(self) -> str:
-        return f"{self.processes} processes, {self.messages:,} messages, {self.steps:,} steps"
+        return f"{self.processes} processes, {counted(self.messages, 'message')}, {counted(self.steps, 'step')}"
 
 
 @dataclass
@@ -108,7 +112,7 @@ def run_long(
 
 
 class _OverBudget(Exception):
-    """A run has used up its processor time."""
+    """A run has used up its processor time. The message is the reason that the result gives."""
 
 
 def _execute(
@@ -122,25 +126,26 @@ def _execute(
         messages = len(run.monitor.messages)
         return RunSize(workload.name, workload.processes, messages, len(run.schedule), run.backlog, stopped)
 
-    def poll() -> None:
+    def poll(reason: str = "time budget", grace: float = 0) -> None:
         on_progress(f"long run, {workload.name}: {size()}")
-        if time.thread_time() - started > 3 * workload.seconds:
-            raise _OverBudget
+        if time.thread_time() - started > 3 * workload.seconds + grace:
+            raise _OverBudget(reason)
 
     run = Simulator(calls, workload.processes, properties, poll)
     try:
-        run.start()
-        for sender, dests in workload.sends(run):
-            if not run.send(sender, dests):
-                stopped = "the model refused sends"
-            if time.thread_time() - started > workload.seconds:
-                stopped = "time budget"
-                break
-        if not run.drain():
-            stopped = "messages stayed undelivered"
-        run.check_pasts()
-    except _OverBudget:
-        stopped = "time budget"
+        with poll_stuck_calls(lambda: poll("a call did not return", CALL_GRACE_SECONDS)):
+            run.start()
+            for sender, dests in workload.sends(run):
+                if not run.send(sender, dests):
+                    stopped = "the model refused sends"
+                if time.thread_time() - started > workload.seconds:
+                    stopped = "time budget"
+                    break
+            if not run.drain():
+                stopped = "messages stayed undelivered"
+            run.check_pasts()
+    except _OverBudget as reason:
+        stopped = str(reason)
     except Violation as violation:
         result.violation, result.schedule = violation, tuple(run.schedule)
     except (ModelError, PropertyError) as error:

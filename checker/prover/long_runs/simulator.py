@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from random import Random
 from typing import Any
 
-from precede.checker.core.loading.user_code import format_exception, raise_if_stop
+from precede.checker.core.loading.user_code import calls_user_code, format_exception, raise_if_stop
 from precede.checker.core.model_calls import ModelCalls, snapshots
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
@@ -211,6 +211,7 @@ class Simulator:
         if self._channel_rule != "rendezvous":
             self.monitor.check_held(p, self._internal_steps)
 
+    @calls_user_code
     def _call_for_steps(self, method: str, *arguments: Any) -> Sequence[Step]:
         """Call a method of the model; return its alternative steps, or none if it refuses."""
         self._call_count += 1
@@ -229,6 +230,7 @@ class Simulator:
             raise ModelError(f"{type(self.model).__name__}.{method} must return a Step, several of them, or None")
         return steps
 
+    @calls_user_code
     def _call(self, method: str, *arguments: Any) -> Any:
         try:
             return self._pure.call(method, *arguments)
