@@ -91,7 +91,12 @@ def test_every_built_in_model_gives_the_in_memory_result(spark: SparkSession, tm
     model = CATALOG[name]()
     bounds = Bounds(sends=2, dests="multicast" if model.load == "groups" else model.load, channel=model.channel)
     result = on_spark(spark, model, bounds, tmp_path / "out", few=100)
-    assert comparable_fields(result) == comparable_fields(in_memory(model, bounds))
+    expected = comparable_fields(in_memory(model, bounds))
+    if name == "birman-joseph-stable":  # too many states for the driver to search for cycles
+        assert result.distinct_states == 10_834_357 and expected["exit"] == 0
+        assert {p.name: p.note for p in result.properties}["Delivery"] == exploration.CYCLES_SKIPPED_NOTE
+        expected["exit"], expected["properties"]["Delivery"] = 3, ("incomplete", None, {})
+    assert comparable_fields(result) == expected
     assert_counterexamples_replay(model, bounds, result)
 
 
