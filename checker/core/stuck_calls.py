@@ -25,21 +25,26 @@ class _PollFailed(Stop):
 
 
 @contextmanager
-def poll_stuck_calls(poll: Callable[[], object]) -> Iterator[None]:
-    """Call `poll` regularly while one call of user code keeps running. What it raises ends the call and the block.
+def poll_stuck_calls(poll: Callable[[float], object]) -> Iterator[None]:
+    """Call `poll(seconds)` regularly while one call of user code keeps running, with the processor time that it took.
 
-    The timer counts processor time, because searches inside the block use the real-time alarm; their `LimitMonitor`
-    ends their own calls. The innermost block applies. Without such timers (Windows), outside the main thread, and if
-    native code such as a profiler handles the timer's signal, this does nothing.
+    What `poll` raises ends the call and the block. It runs in a signal handler, so it must not print. An enclosing
+    block keeps polling. The timer counts processor time, because searches inside the block use the real-time alarm;
+    their `LimitMonitor` ends their own calls. Without such timers (Windows), outside the main thread, and if native
+    code such as a profiler handles the timer's signal, this does nothing.
     """
     running_call: FrameType | None = None
+    seconds = 0.0
 
     def on_timer(number: int, frame: FrameType | None) -> None:
-        nonlocal running_call
+        nonlocal running_call, seconds
+        if callable(old_handler):
+            old_handler(number, frame)
         previous_call, running_call = running_call, find_user_call_frame(frame)
-        if running_call is not None and running_call is previous_call and not active_monitor():
+        seconds = seconds + POLL_SECONDS if running_call is not None and running_call is previous_call else 0.0
+        if seconds and not active_monitor():
             try:
-                poll()
+                poll(seconds)
             except Exception as error:
                 raise _PollFailed(error) from None
 
@@ -47,7 +52,8 @@ def poll_stuck_calls(poll: Callable[[], object]) -> Iterator[None]:
     if not is_main_thread or not available_signals("SIGVTALRM") or signal.getsignal(signal.SIGVTALRM) is None:
         yield
         return
-    old_handler = signal.signal(signal.SIGVTALRM, on_timer)
+    old_handler = signal.getsignal(signal.SIGVTALRM)
+    signal.signal(signal.SIGVTALRM, on_timer)
     old_timer = signal.setitimer(signal.ITIMER_VIRTUAL, POLL_SECONDS, POLL_SECONDS)
     try:
         yield

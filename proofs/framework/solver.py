@@ -16,6 +16,8 @@ from typing import Any
 import z3
 
 TICK_SECONDS = 0.05
+POLLING_SIGNAL = getattr(signal, "SIGVTALRM", None)
+"""The signal with which the prover watches calls of a model. It arrives regularly and must not cancel a query."""
 
 
 class Undecided(Exception):
@@ -140,8 +142,8 @@ class Interrupter:
 
     def _listen(self) -> None:
         """Wait for the byte that Python writes to the socket on each signal, and interrupt the running query."""
-        while self._reader.recv(1):
-            query = self._current
+        while received := self._reader.recv(1):
+            query = None if received[0] == POLLING_SIGNAL else self._current
             while query is not None and query is self._current:  # Z3 may not have started yet: keep interrupting
                 query.is_interrupted = True
                 query.solver.ctx.interrupt()

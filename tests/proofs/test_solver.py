@@ -20,6 +20,7 @@ import z3
 
 from pigeonhole import pigeonhole
 from precede.checker.cli import run
+from precede.checker.core import stuck_calls
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
@@ -100,6 +101,15 @@ def test_a_handled_signal_does_not_interrupt_the_solver(busy):
         timer.cancel()
         signal.signal(signal.SIGUSR1, before)
     assert heard
+
+
+def test_the_timer_that_watches_calls_of_a_model_does_not_restart_a_query(busy, monkeypatch):
+    checks, check = [], busy.check
+    monkeypatch.setattr(busy, "check", lambda: checks.append(1) or check())
+    monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
+    with pytest.raises(DeadlineExceeded), stuck_calls.poll_stuck_calls(lambda seconds: None):
+        has_model(busy, time.monotonic() + 0.3)
+    assert len(checks) <= 1  # none on a machine that stalls until the deadline
 
 
 def test_an_undecided_condition_leaves_its_theorem_open():

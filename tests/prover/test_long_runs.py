@@ -12,6 +12,7 @@ import sys
 import time
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 
 import pytest
@@ -23,6 +24,7 @@ from precede.checker.core.problem import build_problem
 from precede.checker.core.semantics import Run
 from precede.checker.prover import long_runs
 from precede.checker.prover.invariants import theorem
+from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.long_runs.model_code import ModelCode
 from precede.checker.prover.long_runs.monitor import Violation
@@ -210,6 +212,30 @@ def test_a_slow_call_is_still_checked_after_the_budget(monkeypatch):
 
     monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
     assert run_long(build_problem(Slow).calls, ["Integrity"], effort=0).violation.item == "Integrity"
+
+
+def test_an_enclosing_time_limit_ends_a_stuck_call_of_a_long_run(monkeypatch):
+    def give_up(seconds):
+        raise TimeoutError
+
+    monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
+    with pytest.raises(TimeoutError), stuck_calls.poll_stuck_calls(give_up):
+        run_long_on(Spinning, effort=0)
+
+
+def test_delivery_stays_open_if_a_call_did_not_return(monkeypatch):
+    """The induction is patched to prove everything, and the long runs are those of a model that never returns."""
+    monkeypatch.setattr(stuck_calls, "POLL_SECONDS", 0.01)
+    monkeypatch.setattr(long_runs, "CALL_GRACE_SECONDS", 0)
+    monkeypatch.setattr(theorem, "SEARCH_BOUNDS", ())
+    monkeypatch.setattr(theorem, "run_long", lambda *_: run_long_on(Spinning, effort=0))
+    monkeypatch.setattr(theorem, "choose_strategies", lambda *given: islice(choose_strategies(*given), 1))
+    monkeypatch.setattr(
+        theorem._ProofAttempt, "_prove_by_induction", lambda self, way, samples: (self.outcome.names, [])
+    )
+    found = prove("bss", sends=2)
+    assert found.result.verdicts == {"CausalOrder": "proved", "Delivery": "open", "NoNeedlessDelay": "open"}
+    assert found.exit_code == 3 and "a call did not return in a long run" in str(found)
 
 
 def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):

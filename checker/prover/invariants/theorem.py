@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from copy import copy
 from dataclasses import replace
 from itertools import tee
@@ -28,7 +29,7 @@ from precede.checker.support.errors import STUCK, VIOLATED, UsageError
 from precede.checker.support.progress import format_progress
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason
 from precede.proofs.framework.solver import defer_signals
-from ..long_runs import run_long
+from ..long_runs import STUCK_CALL, run_long
 from ..smtlib import Query, render_terms
 from ..symexec.algorithm import CONTROL, STATE
 from ..symexec.values import Unsupported
@@ -42,6 +43,8 @@ from .strategies import choose_strategies
 from .weak_order.houdini import needs_causal_order
 
 PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
+NEED_TERMINATION = ("Delivery", "NoNeedlessDelay")
+"""The properties that are false of a model whose call does not return."""
 SEARCH_BOUNDS = ((3, 12), (4, 8), (6, 8))
 """The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
 SEARCH_RUNS = 60
@@ -84,7 +87,7 @@ def prove_model(
     outcome, started = Outcome(problem, seeds), time.monotonic()
     attempt = _ProofAttempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text)
     try:
-        with poll_stuck_calls(attempt.seconds_left):
+        with nullcontext() if seconds is None else poll_stuck_calls(lambda _: attempt.seconds_left()):
             attempt.run()
     except (TimeoutError, KeyboardInterrupt) as stop:
         timed_out = Stopped("the time limit was reached", StopReason.TIME_LIMIT)
@@ -182,8 +185,17 @@ class _ProofAttempt:
                 proved, conjuncts = self._prove_by_induction(strategy, samples)
                 if proved and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
                     self.outcome.proved, self.outcome.invariant = proved, conjuncts
+                    self._withdraw_if_stuck()
         except Unsupported as error:
             self.outcome.outside = error
+
+    def _withdraw_if_stuck(self) -> None:
+        """Leave open what needs every call to return, if one did not in the long runs. A proof may only assume that."""
+        outcome = self.outcome
+        if outcome.long_runs and outcome.long_runs.has_stuck_call:
+            withdrawn = [name for name in outcome.proved if name in NEED_TERMINATION]
+            outcome.proved = [name for name in outcome.proved if name not in withdrawn]
+            outcome.reasons |= dict.fromkeys(withdrawn, f"{STUCK_CALL} in a long run; --effort waits longer")
 
     def _check_samples(self, samples: Samples) -> bool:
         """Record the statistics of the random runs; return False if one of them violates a property."""

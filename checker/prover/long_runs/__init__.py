@@ -25,7 +25,8 @@ from .workloads import Workload, plan_workloads
 MAX_TRACE, MAX_SEMANTIC_TRACE = 300, 20
 """The maximum length of a recorded counterexample. A trace stores explicit causal pasts, which are expensive."""
 CALL_GRACE_SECONDS = 10.0
-"""Processor time beyond a run's budget in which a slow call may still return, so that its step is checked."""
+"""Processor time that one call may take beyond the limit of its whole run, so that a slow step is still checked."""
+STUCK_CALL = "a call did not return"
 
 
 class RunSize(NamedTuple):
@@ -54,6 +55,11 @@ class LongRuns:
     never_ran: dict[str, list[int]] = field(default_factory=dict)
     violation: Violation | None = None
     schedule: Schedule = ()
+
+    @property
+    def has_stuck_call(self) -> bool:
+        """Whether some run ended in a call of the user's code that did not return."""
+        return any(run.stopped == STUCK_CALL for run in self.runs)
 
     def lines(self) -> Iterator[str]:
         """Yield the bounds of the runs, and what they left untested."""
@@ -126,14 +132,18 @@ def _execute(
         messages = len(run.monitor.messages)
         return RunSize(workload.name, workload.processes, messages, len(run.schedule), run.backlog, stopped)
 
-    def poll(reason: str = "time budget", grace: float = 0) -> None:
+    def poll() -> None:
         on_progress(f"long run, {workload.name}: {size()}")
-        if time.thread_time() - started > 3 * workload.seconds + grace:
-            raise _OverBudget(reason)
+        if time.thread_time() - started > 3 * workload.seconds:
+            raise _OverBudget("time budget")
+
+    def poll_call(seconds: float) -> None:
+        if seconds > 3 * workload.seconds + CALL_GRACE_SECONDS:
+            raise _OverBudget(STUCK_CALL)
 
     run = Simulator(calls, workload.processes, properties, poll)
     try:
-        with poll_stuck_calls(lambda: poll("a call did not return", CALL_GRACE_SECONDS)):
+        with poll_stuck_calls(poll_call):
             run.start()
             for sender, dests in workload.sends(run):
                 if not run.send(sender, dests):
