@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 from pathlib import Path
 
 import numpy as np
@@ -98,8 +99,10 @@ def check_program(seed: int, file: Path) -> None:
     file.write_text(source := Generator(seed).program())
     plain: dict = {}
     native: dict = {"__name__": "generated"}
-    for namespace in (plain, native):
-        exec(compile(source, file, "exec"), namespace)
+    # In `a, a = 1, 2` the last value wins, but early releases of Python 3.11 keep the first.
+    reference = re.sub(r"\b([a-d]), \1 = ", r"_, \1 = ", source)
+    for namespace, text in ((plain, reference), (native, source)):
+        exec(compile(text, file, "exec"), namespace)
     native["bump"] = (kernels.inlined if seed % 2 else kernels.kernel)(native["bump"])
     dtype = ["int8", "int16", "int32", "int64"][seed // 2 % 4]
     functions = {object: plain["compute"], dtype: kernels.kernel(native["compute"])}
