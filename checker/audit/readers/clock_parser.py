@@ -12,7 +12,7 @@ from ..tables import shorten
 MAX_COUNT = 2**53
 MAX_ENTRIES = 4096
 MAX_CLOCK_LENGTH = 1_000_000
-CLOCK_CANDIDATE = re.compile(r"\{[^{}]++\}|map\[[^\[\]]++\]|[\[(<] *+\d++(?:[,; ]++\d++)++ *+[\])>]")
+CLOCK_CANDIDATE = re.compile(r"\{[^{}]++\}|map\[[^\[\]]++\]|[\[(<] *+\d++(?>[,; ]++\d++)++ *+[\])>]")
 """Matches a part of a line that may be a clock."""
 _ENTRY = re.compile(
     r"""\s*+(?:"([^"]*+)"|'([^']*+)'|([^\s,;="']{1,200}))\s*+(?::|=>?|->)\s*+(\d{1,17}+)(?:[\s,;]++|$)"""
@@ -40,7 +40,7 @@ def _parse_value(text: str) -> Any:
     with suppress(ValueError, RecursionError):
         return json.loads(text)
     inner = text.removeprefix("map").strip("{}[]()<> ")
-    if re.fullmatch(r"\d{1,17}+(?:[,; ]++\d{1,17}+)++", inner):
+    if re.fullmatch(r"\d{1,17}+(?>[,; ]++\d{1,17}+)++", inner):
         return [int(count) for count in re.findall(r"\d+", inner)]
     clock, offset = {}, 0
     while entry := _ENTRY.match(inner, offset):

@@ -25,10 +25,10 @@ LOGGER_PREFIX = re.compile(
     r"(?::(?:root|__main__):|:?\s++|:(?=[\w.-]{1,60}:))|[-\u2013\u2014]\s|std(?:out|err) F ){0,5}"
 )
 """Matches the timestamp and log level that logging libraries and Kubernetes put at the start of a line."""
-_LOKI_LABELS = re.compile(r'\{((?:\w++="(?:[^"\\]|\\.)*+"(?:, )?)*+)\} ++(?=\S)')
-_LOG_STREAM = re.compile(r'([\w.$\[\]-]++(?:/[\w.$\[\]-]++)++) (?=\{")')
+_LOKI_LABELS = re.compile(r'\{((?>\w++="(?>[^"\\]|\\.)*+"(?:, )?)*+)\} ++(?=\S)')
+_LOG_STREAM = re.compile(r'([\w.$\[\]-]++(?>/[\w.$\[\]-]++)++) (?=\{")')
 DOCKER_PART_LENGTH = 2**14
-_PAIR = re.compile(r'(?<!\S)([\w.@-]++)=(?:"((?:[^"\\]|\\.)*+)"|(\[[^\[\]]*+\]|\{[^{}]*+\}|\S*+))')
+_PAIR = re.compile(r'(?<!\S)([\w.@-]++)=(?:"((?>[^"\\]|\\.)*+)"|(\[[^\[\]]*+\]|\{[^{}]*+\}|\S*+))')
 _LABELLED = re.compile(r"(?:^|(?<=[,;|] ))([\w.-]++): ++(\[[^\[\]]*+\]|\S++)(?:(?<=[,;])|(?=[,;]| \||$))")
 _REWRITES = (
     (re.compile(r"^[A-Z][a-z]{2} ++\d\d? \d\d:\d\d:\d\d (\S++) ([\w.-]++)(?:\[\d++\])?:"), r"\2@\1"),  # syslog

@@ -15,7 +15,7 @@ SECONDS_PER_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 _TIME_OF_DAY = re.compile(
     r"T?(\d{1,2}):(\d\d)(?::(\d\d(?:[.,]\d+)?))?\s?(?:([AP])\.?M\.?)?\s?(?:Z|UTC|GMT)?(?:([+-])(\d\d):?(\d\d)?)?", re.I
 )
-_GROUPED_NUMBER = re.compile(r"[+-]?\d{1,3}([.,])\d{3}(?:[.,]\d++)++")
+_GROUPED_NUMBER = re.compile(r"[+-]?\d{1,3}([.,])\d{3}(?>[.,]\d++)++")
 _DATE_FORMATS = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%a %d %b %Y", "%a %b %d %Y", "%d %b %y")
 
 

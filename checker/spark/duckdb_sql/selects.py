@@ -13,7 +13,7 @@ from . import expressions
 from .expressions import AGGREGATES, BOOLEAN, INT, INTS, Column, NeedsSpark, Scope, Term, node_args, require
 
 SAFE_QUERY = re.compile(
-    r"(?:'[^'\\\0$]*+'(?!\s*')|`\w++`|--[^\n\r\\$]*+(?![\r\\])|/(?!\*)|[\w\s,.()\[\]*+%<>=-]|!=)*+;?\s*", re.ASCII
+    r"(?>'[^'\\\0$]*+'(?!\s*')|`\w++`|--[^\n\r\\$]*+(?![\r\\])|/(?!\*)|[\w\s,.()\[\]*+%<>=-]|!=)*+;?\s*", re.ASCII
 )
 """Matches queries without escapes, variables, hints or rare operators, which the two parsers might read differently."""
 

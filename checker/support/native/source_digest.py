@@ -24,7 +24,7 @@ _COMPILER_FILES = ("compiler.py", "translator.py", "ir_builder.py")
 _TOP_LEVEL = ("@", "def ", "class ", "async ")
 """Prefixes of a line that starts a top-level function or class."""
 
-_STRING = r"""'(?:''(?:[^'\\]+|\\.|'(?!''))*+''|(?:[^'\\]+|\\.)*+)'"""
+_STRING = r"""'(?:''(?>[^'\\]+|\\.|'(?!''))*+''|(?>[^'\\]+|\\.)*+)'"""
 _COMMENT_OR_STRING = re.compile("(#[^\n]*|{}|{})".format(_STRING, _STRING.replace("'", '"')), re.DOTALL)
 """A comment, or a string literal in single or triple quotes."""
 
