@@ -19,6 +19,11 @@ from precede.checker.support.compat import SILENT, read_aliases
 RELEASED = Path(__file__).parent / "released"
 
 
+def read_lines(name):
+    """Return the lines of the file of this name from every release."""
+    return [line for file in sorted(RELEASED.rglob(name)) for line in file.read_text().splitlines()]
+
+
 def run_python(*arguments):
     return subprocess.run([sys.executable, *arguments], capture_output=True, text=True)
 
@@ -32,7 +37,7 @@ def test_every_released_module_can_be_imported():
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_every_name_that_a_release_listed_in_all_can_be_imported():
-    rows = [line.split(": ") for line in (RELEASED / "names.txt").read_text().splitlines()]
+    rows = [line.split(": ") for line in read_lines("names.txt")]
     offered = [(module, name) for module, names in rows for name in names.split()]
     assert len(offered) > 150 and [pair for pair in offered if not hasattr(import_module(pair[0]), pair[1])] == []
 
@@ -65,7 +70,7 @@ def test_a_function_with_the_name_of_its_module_stays_a_function():
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_offered_functions_and_classes_keep_their_parameters_and_members():
-    for line in (RELEASED / "signatures.txt").read_text().splitlines():
+    for line in read_lines("signatures.txt"):
         target, _, parameters = line.partition(" ")
         module, _, name = target.partition(":")
         value = attrgetter(name)(import_module(module))

@@ -1,4 +1,4 @@
-"""Tests that files and folders written by release 90b4871 still open, and that its commands keep their flags."""
+"""Tests that files and folders written by releases still open, and that their commands keep their flags."""
 
 import json
 import os
@@ -11,12 +11,16 @@ import pytest
 
 from precede.checker.cli import cli, run
 
-SAMPLES = Path(__file__).parent / "released" / "90b4871"
+RELEASED = Path(__file__).parent / "released"
+FREE_FIELDS = {"tool", "seconds", "processor_seconds", "peak_memory_bytes", "note", "notes", "file"}
+"""Fields that may differ between releases: the version, measurements, text for people, and where a source lies."""
+
+since_f77ba0f7 = pytest.mark.parametrize("in_copy_of_samples", ["f77ba0f7"], indirect=True)
 
 
-@pytest.fixture(autouse=True)
-def in_copy_of_samples(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(SAMPLES, tmp_path / "samples"))
+@pytest.fixture(autouse=True, params=["90b4871", "f77ba0f7"])
+def in_copy_of_samples(request, tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(RELEASED / request.param, tmp_path / "samples"))
 
 
 def run_for_json(*arguments):
@@ -53,6 +57,26 @@ def test_a_trace_replays_to_its_violation(arguments, capsys):
     assert "is still violated" in capsys.readouterr().out
 
 
+@since_f77ba0f7
+@pytest.mark.parametrize("arguments", [["jang-trace.json"], ["replica-trace.json", "--model", "register.py:Register"]])
+def test_a_trace_of_a_reading_or_of_replicas_replays(arguments, capsys):
+    assert run(["trace", "replay", *arguments]) == 0
+    assert "is still violated" in capsys.readouterr().out
+
+
+@since_f77ba0f7
+def test_a_trace_of_tlc_is_shown(capsys):
+    assert run(["trace", "show", "tla-trace.json"]) == 0
+    assert "InOrder" in capsys.readouterr().out
+
+
+@since_f77ba0f7
+def test_an_exported_trace_is_imported_with_the_same_steps():
+    assert run(["trace", "import", "trace.itf.json", "-o", "imported.json"]) == 0
+    imported, original = (json.loads(Path(name).read_text()) for name in ("imported.json", "trace.json"))
+    assert imported["steps"] == original["steps"]
+
+
 def test_an_exported_program_runs_without_a_warning():
     process = subprocess.run([sys.executable, "exported.txt"], capture_output=True, text=True)
     assert (process.returncode, process.stderr) == (0, "") and "4 receive 2.1 at 3" in process.stdout
@@ -69,7 +93,20 @@ def test_an_exported_program_runs_without_a_warning():
 )
 def test_a_result_keeps_its_fields_and_values(file, command):
     changed = find_changed_fields(json.loads(Path(file).read_text()), run_for_json(*command.split()))
-    assert changed <= {"tool", "seconds", "processor_seconds", "peak_memory_bytes", "note", "notes"}
+    assert changed <= FREE_FIELDS
+
+
+@since_f77ba0f7
+@pytest.mark.parametrize(
+    ("file", "command"),
+    [
+        ("ks-result.json", "check ks --sends 3"),
+        ("replica-result.json", "check --replica register.py:Register"),
+        ("replay.json", "trace replay trace.json"),
+    ],
+)
+def test_a_result_of_a_later_format_keeps_its_fields_and_values(file, command):
+    assert find_changed_fields(json.loads(Path(file).read_text()), run_for_json(*command.split())) <= FREE_FIELDS
 
 
 def test_an_exploration_answers_queries():
