@@ -166,10 +166,10 @@ def merge_on_delivery(e: Any, schedule: Any, j: int, i: int, m: int, slot: int, 
             e.flag[0] = 1
             return
         begin = at
-        last_y = own if k == i else (B[y_end - 1] if y_end > y else np.int64(-1))
+        last_y = own if k == i else (B[y_end - 1] if y_end > y else -1)
         at = merge_sender_entries(A, AD, x, x_end, B, BD, y, y_end, last_y, own, Dests, C, CD, at, j, is_ks)
         if k == i:
-            at = add_own_entry(C, CD, begin, at, own, A[x_end - 1] if x_end > x else np.int64(-1), Dests, j)
+            at = add_own_entry(C, CD, begin, at, own, A[x_end - 1] if x_end > x else -1, Dests, j)
         if at > begin + 1:
             at = prune_entries(C, CD, begin, at, is_ks)
         x, y = x_end, y_end

@@ -9,35 +9,35 @@ Among events that agree in the kept details, the first one represents all (`Send
 into the table `sends`, and `pasts` is the table of causal pasts (see `tables`).
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
 import numpy as np
 
 from precede.checker.support.native.kernels import kernel
-from .tables import mix
+from .tables import Pasts, Sends, mix
 
 FULL = 0
 LIGHT = 1
 
 
 @kernel
-def previous_send(pasts, sends, event):
+def previous_send(pasts: Pasts, sends: Sends, event: int) -> int:
     """Return the representative of the sender's previous send event; 0 if there is none."""
     return pasts.newest[sends.past[event], sends.sender[event]]
 
 
 @kernel
-def are_equivalent(pasts, sends, one, other):
-    """Whether light pasts cannot tell two send events apart."""
+def are_equivalent(pasts: Pasts, sends: Sends, one: int, other: int) -> bool:
+    """Return whether light pasts cannot tell two send events apart."""
     if sends.dests[one] != sends.dests[other] or sends.sender[one] != sends.sender[other]:
         return False
     return previous_send(pasts, sends, one) == previous_send(pasts, sends, other)
 
 
 @kernel
-def find_representative(pasts, sends, event):
+def find_representative(pasts: Pasts, sends: Sends, event: int) -> int:
     """Return the first event that is equivalent to a new one at this abstraction level; it may be itself.
 
     `sends.kinds` is an open-addressing hash table of the representatives, each stored as its number plus 1.

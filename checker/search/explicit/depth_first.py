@@ -40,7 +40,8 @@ class DepthFirstSearch(Search):
             if len(stack) < stack_size[0] + max_new:
                 stack.resize(2 * int(stack_size[0] + max_new), refcheck=False)
             done[:2] = 0
-            expand_depth_first(stack, stack_size, self.depths, *self.kernel_arguments(worker), self.rows, budget, done)
+            arguments = (*self.kernel_arguments(worker), self.rows, budget, done)
+            expand_depth_first(stack, stack_size, self.depths, *arguments)
             self.transitions += int(done[1])
             self.states = int(self.rows.size[0])
             self.depth = int(done[2])

@@ -168,7 +168,7 @@ def _collect_edges(search: Search, halves: list[StateStore], split: bool, system
         batch = new_edges(block * search.max_successors)
         search.reset_buffers(worker, 1)
         arguments = (system if isinstance(a, SystemConfig) else a for a in search.kernel_arguments(worker))
-        add_edges(*halves, split, begin, min(begin + block, total), batch, *arguments)
+        add_edges(halves[0], halves[1], split, begin, min(begin + block, total), batch, *arguments)
         size = int(batch.size[0])
         append(edges, *(column[:size] for column in batch[:-1]))
         for number in np.unique(batch.source[:size][batch.target[:size] >= 0]) if has_arrivals else ():

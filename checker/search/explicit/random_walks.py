@@ -55,7 +55,8 @@ class RandomWalks(Search):
         worker = self.workers[0]
         self.reset_buffers(worker, 1)
         old_length, found = int(self.length[0]), worker.found
-        ended = walk_at_random(self.row, self.path, self.length, self.random, *self.kernel_arguments(worker), budget)
+        arguments = (*self.kernel_arguments(worker), budget)
+        ended = walk_at_random(self.row, self.path, self.length, self.random, *arguments)
         self.transitions += int(self.length[0]) - old_length
         for bit in split_bits(int(found.mask[0])):
             if bit not in self.violations:

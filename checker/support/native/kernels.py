@@ -15,7 +15,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import llvmlite
 
@@ -23,6 +23,7 @@ from ..clock import pause_time_limit
 from ..errors import EnvironmentProblem
 from ..hooks import notice_handlers, notify
 from ..portable import user_cache
+from .arrays import Parameters, Returned, TypedKernel
 from .prebuilt import is_supported_platform, read_prebuilt
 from .runtime import (
     ArgumentTypes,
@@ -116,15 +117,15 @@ def list_cached_kernels() -> frozenset[str]:
     return frozenset(file.name for file in CACHE.glob(f"*{SUFFIX}")) if CACHE is not None else frozenset()
 
 
-def kernel(function: Callable[..., Any]) -> Kernel:
+def kernel(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters, Returned]:
     """Decorate `function` to run as native code, without the interpreter lock. It must not allocate or return arrays,
     nor raise; it returns numbers, or nothing. `translator` says which part of Python it may use."""
-    return _wrap(function, inline=False)
+    return cast("TypedKernel[Parameters, Returned]", _wrap(function, inline=False))
 
 
-def inlined(function: Callable[..., Any]) -> Kernel:
+def inlined(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters, Returned]:
     """Like `kernel`, but inline the function into its callers, however large it is."""
-    return _wrap(function, inline=True)
+    return cast("TypedKernel[Parameters, Returned]", _wrap(function, inline=True))
 
 
 def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:

@@ -144,7 +144,7 @@ class KernelDispatch:
         """`parameters`: the names of the arguments after the first."""
         self.name = name
         self.parameters = parameters
-        self.functions: dict[type, Kernel] = {}
+        self.functions: dict[type, Callable[..., Any]] = {}
 
     def __call__(self, *arguments: Any) -> Any:
         """Dispatch in Python. In a kernel the compiler chooses the function instead."""

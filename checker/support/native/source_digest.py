@@ -83,11 +83,11 @@ def _reachable_kernels(kernel: Kernel, classes: list[type]) -> set[Kernel]:
         named = [value for _, value in referenced_values(left.pop())]
         new = {value for value in named if isinstance(value, Kernel)}
         new |= {
-            value.functions[c]
+            chosen
             for value in named
             if isinstance(value, KernelDispatch)
             for c in classes
-            if c in value.functions
+            if isinstance(chosen := value.functions.get(c), Kernel)
         }
         new -= found
         found |= new
