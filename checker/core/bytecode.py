@@ -12,7 +12,7 @@ from typing import Any
 CONSTRUCTORS = ("__init__", "__new__", "__post_init__")
 
 original_code: dict[FunctionType, CodeType] = {}
-"""The own code of the functions that now run with probes (`model_calls.single_calls`)."""
+"""The own code of the functions that now run with probes (`model_calls.code_analysis.single_calls`)."""
 
 
 def nested_code(code: CodeType) -> Iterator[CodeType]:

@@ -20,7 +20,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.identity import freeze
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.model_calls.layouts import Layouts
+from precede.checker.core.model_calls.code_analysis.layouts import Layouts
 from precede.checker.core.model_calls.set_order import REVERSED
 from precede.checker.core.model_calls.values import copy_value
 from precede.checker.prover.symexec.sources import find_definition

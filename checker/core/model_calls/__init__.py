@@ -1,8 +1,8 @@
 """The checker's only way to call a model. Every return value is checked against the contract of precede.models.
 
 A model works on copies (`snapshots`). Calls are repeated, to detect nondeterminism, hidden state and set order, unless
-the model's code shows that this is needless (`single_calls`). For coverage, each call records its *marks*: one flag for
-each executed statement that is labelled with a step of the paper.
+the model's code shows that this is needless (`code_analysis`). For coverage, each call records its *marks*: one flag
+for each executed statement that is labelled with a step of the paper.
 A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
 """
 
@@ -34,10 +34,11 @@ from ..loading.user_code import (
 from ..programs import Program
 from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, find_hooks, is_crash_notice
 from ..result import LabelCount
+from .code_analysis.order_probes import OTHER_ORDER, seen
+from .code_analysis.reachable import NotAnalysable
+from .code_analysis.single_calls import SingleCaller, VariableChanged, remove_patch
 from .contract import ContractChecker
 from .hidden_state import Call, HiddenStateDetector, find_label_owners
-from .order_probes import OTHER_ORDER, seen
-from .reachable import NotAnalysable
 from .set_order import (
     CANONICAL,
     DEPENDS_ON_ORDER,
@@ -51,7 +52,6 @@ from .set_order import (
     behaviour_key,
     orders_to_try,
 )
-from .single_calls import SingleCaller, VariableChanged, remove_patch
 from .snapshots import MAX_ALTERNATIVES, STEP_METHODS, PureModel
 from .values import is_plain
 

@@ -16,8 +16,8 @@ from typing import Any
 from precede.models import Model
 from ..bytecode import nested_code, original_code
 from ..identity import ATOMIC_TYPES, shape_of
+from .code_analysis.reachable import PURE_MODULES, module_name
 from .hidden_state import find_variables, is_user_module
-from .reachable import PURE_MODULES, module_name
 
 SPAWNABLE_LIBRARIES = PURE_MODULES | {"builtins", "hashlib", "json", "numpy", "precede", "re", "string", "struct"}
 """The libraries that a model may use in a spawned worker: they have no settings that change their results."""

@@ -316,7 +316,7 @@ class ParallelCaller:
     def _pickle_space(self) -> bytes | None:
         """Return what a spawned worker needs to build the state space; None if the model cannot be copied."""
         from precede.checker.core.loading.transfer import dump_with_code
-        from precede.checker.core.model_calls.single_calls import remove_patch
+        from precede.checker.core.model_calls.code_analysis.single_calls import remove_patch
 
         space, calls = self._space, self._space.calls
         arguments = space.bounds, space.scenario, space.model.check_facts

@@ -324,7 +324,7 @@ def test_the_copy_of_a_model_in_a_spawned_worker_is_called_only_once_too() -> No
     Path("copy").write_bytes(dump_with_code(model, model, [value for _, value in find_variables(model).values()]))
     code = """
 from precede.checker.core.loading.transfer import load_with_code
-from precede.checker.core.model_calls.single_calls import PureModel, SingleCaller
+from precede.checker.core.model_calls.code_analysis.single_calls import PureModel, SingleCaller
 SingleCaller(PureModel(load_with_code(open("copy", "rb").read())))  # raises NotAnalysable
 """
     subprocess.run([sys.executable, "-c", code], check=True)

@@ -21,11 +21,11 @@ from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, Modul
 from typing import Any
 
 from precede.models import Model
-from ..bytecode import nested_code
-from ..identity import slots_of
-from ..loading.labels import parse_with_marks
-from .hidden_state import is_bookkeeping
-from .values import SCALAR_TYPES
+from ...bytecode import nested_code
+from ...identity import slots_of
+from ...loading.labels import parse_with_marks
+from ..hidden_state import is_bookkeeping
+from ..values import SCALAR_TYPES
 
 PURE_MODULES = frozenset({
     "abc", "bisect", "collections", "collections.abc", "copy", "dataclasses", "enum", "fractions", "functools", "heapq",

@@ -15,10 +15,10 @@ from types import FunctionType, GenericAlias, MethodType
 from typing import Any
 
 from precede.models import Message
-from ..identity import ATOMIC_TYPES, is_identical
+from ...identity import ATOMIC_TYPES, is_identical
+from ..values import SCALAR_TYPES
 from .effects import SET_METHODS
 from .reachable import is_library
-from .values import SCALAR_TYPES
 
 SET_ORDER, ADDRESS, LOOSE_MADE, OTHER_ORDER = 1, 2, 4, 8
 """The bits: the order of a set was used; an address may have been used; a loose value was made; the order of a value

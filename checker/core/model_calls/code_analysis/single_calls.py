@@ -16,18 +16,18 @@ from types import CodeType, FunctionType
 from typing import Any
 
 from precede.models import Message, Model, Step
-from ..bytecode import nested_code, original_code
-from ..identity import Shape, clear_form_cache, count_changeable, freeze, held_code, remember_form, shape_of
-from ..loading.user_code import redirect_stdout_to_stderr, user_code_lock
+from ...bytecode import nested_code, original_code
+from ...identity import Shape, clear_form_cache, count_changeable, freeze, held_code, remember_form, shape_of
+from ...loading.user_code import redirect_stdout_to_stderr, user_code_lock
+from ..hidden_state import cache_table
+from ..set_order import MAX_CACHED
+from ..snapshots import STEP_METHODS, PureModel
+from ..values import copy_value, is_plain
 from .effects import Effects
-from .hidden_state import cache_table
 from .layouts import Layouts
 from .order_probes import ADDRESS, LOOSE_MADE, OTHER_ORDER, SET_ORDER, ordered, seen
 from .probe_insertion import compile_with_probes
 from .reachable import NotAnalysable, ReachableObjects, is_frozen_dataclass
-from .set_order import MAX_CACHED
-from .snapshots import STEP_METHODS, PureModel
-from .values import copy_value, is_plain
 
 MAX_WATCHED_ITEMS = 5000
 """Comparing larger variables after each call would cost more than repeating the call."""

@@ -16,7 +16,7 @@ from itertools import count
 from types import CodeType, FunctionType
 from typing import Any
 
-from ..bytecode import nested_code
+from ...bytecode import nested_code
 from . import order_probes as probes
 from .effects import (
     LIBRARY_METHODS,

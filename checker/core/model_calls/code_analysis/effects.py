@@ -15,7 +15,7 @@ from inspect import isgeneratorfunction
 from types import FunctionType, GenericAlias, ModuleType
 from typing import Any
 
-from ..bytecode import CONSTRUCTORS
+from ...bytecode import CONSTRUCTORS
 from .reachable import Definition, NotAnalysable, ReachableObjects, SourceFunction, is_library, module_name
 
 SET_METHODS = frozenset({

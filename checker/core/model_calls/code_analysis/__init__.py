@@ -1,0 +1,12 @@
+"""Reads the code of a user's model, to call it once where a *full check* would repeat the call.
+
+"Holds" trusts this analysis, and it replaces the `__code__` of the user's functions while they run. It is therefore
+frozen: it gets corrections, but learns no further construct. What it cannot judge raises `NotAnalysable`, and all calls
+of that model then get full checks.
+
+- `reachable` finds the code and the data that the model can reach, and refuses what may be nondeterministic.
+- `effects` decides what that code may change, and which of its loops hide the order of their items.
+- `probe_insertion` compiles the code again with `order_probes`, which record whether a call saw the order of a set.
+- `layouts` generates code that copies the model's states.
+- `single_calls` uses all of these to make a call.
+"""
