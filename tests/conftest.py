@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import shared_spark
-from browser import start_browser, unavailable_reason
 from precede.checker.core.bounds import Bounds
+from tests.common.support import shared_spark
+from tests.common.support.browser import start_browser, unavailable_reason
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession

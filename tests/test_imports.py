@@ -46,11 +46,11 @@ def test_every_package_has_a_layer_in_the_contract():
 
 def test_no_dynamic_import_goes_around_the_layers():
     """Only the listed modules import dynamically. Each imports from its own package, from a lower layer, or a module
-    named by a user or by a stored kernel."""
+    named by a user or by a stored kernel. `core.claims` looks up the papers' claims by name."""
     dynamic = re.compile(r"\b(import_module|__import__)\(")
     assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
         "precede.models.catalog", "api", "entrance", "support.compat", "support.native.parallel_compiler",
-        "core.programs.injected.precede_host", "core.programs.injected.sitecustomize", "core.replicas.wrappers.runner",
+        "programs.injected.precede_host", "programs.injected.sitecustomize", "replicas.wrappers.runner", "core.claims",
     }  # fmt: skip
 
 

@@ -13,12 +13,20 @@ from pathlib import Path
 import click
 import pytest
 
-from manuals import BLOCK, FILE_HEADER, Command, create_inputs, extract_files, parse_commands, run_and_compare
 from precede.checker.cli import cli
 from precede.checker.core.loading.labels import LABEL
 from precede.checker.spark import session
 from precede.checker.spark.explore.jobs import SPARK_SETTINGS
 from precede.models.catalog import CLASSES
+from tests.common.support.manuals import (
+    BLOCK,
+    FILE_HEADER,
+    Command,
+    create_inputs,
+    extract_files,
+    parse_commands,
+    run_and_compare,
+)
 
 ROOT = Path(__file__).parent.parent
 TOP_FOLDERS = ("models", "checker", "tla", "proofs")

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from browser import console_messages, find, text, texts
+from tests.common.support.browser import console_messages, find, text, texts
 
 SECTIONS = [
     {"location": "a.html#faults", "title": "Faults", "text": "With --crash 1, a process of mine.py:Mine may <b>stop"},

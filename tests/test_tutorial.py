@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from manuals import parse_commands, run_and_compare
+from tests.common.support.manuals import parse_commands, run_and_compare
 
 TEXT = (Path(__file__).parent.parent / "docs" / "tutorial.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"^```(\w+)\n(.*?)^```$", TEXT, re.DOTALL | re.MULTILINE)

@@ -25,9 +25,9 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.hidden_state import find_label_owners
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.report import describe_bounds, format_readings, format_table
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.core.trace import record_trace, write_trace
+from precede.checker.render.report import describe_bounds, format_readings, format_table
 from precede.checker.search.dispatch import model_check
 from precede.checker.support.errors import HOLDS, INCOMPLETE, ConfigurationError, ModelError, PropertyError, UsageError
 from precede.checker.support.formats import ABLATION

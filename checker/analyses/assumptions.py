@@ -18,8 +18,8 @@ from precede.checker.core.bounds import SELF_ADDRESSING_MODES, Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
-from precede.checker.core.report import STYLES, format_table
 from precede.checker.core.result import Result
+from precede.checker.render.report import STYLES, format_table
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits
 from precede.checker.search.vacuity_checks import add_sending_report

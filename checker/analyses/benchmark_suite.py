@@ -12,7 +12,7 @@ from statistics import median
 from tempfile import TemporaryDirectory
 
 from precede import models
-from precede.checker.core import programs
+from precede.checker import programs
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import format_bytes

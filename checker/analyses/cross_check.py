@@ -22,14 +22,14 @@ from rich.text import Text
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import BUILT_IN_PROPERTIES
-from precede.checker.core.report import STYLES, arrange_report, describe_bounds
 from precede.checker.core.result import Counterexample, JobResult, Result
-from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.replay import replay
+from precede.checker.render.report import STYLES, arrange_report, describe_bounds
+from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem, PrecedeError, UsageError

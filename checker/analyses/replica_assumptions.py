@@ -10,8 +10,8 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import REPLICA_CHANNELS
-from precede.checker.core.replicas.problem import ReplicaProblem
-from precede.checker.core.report import STYLES, explain_incomplete, format_table
+from precede.checker.render.report import STYLES, explain_incomplete, format_table
+from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.search.replicas import check_replicas
 from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import ASSUMPTIONS

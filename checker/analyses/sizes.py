@@ -20,12 +20,12 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.contract import packet_size
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
-from precede.checker.core.report import describe_bounds, format_table
 from precede.checker.core.result import Schedule
-from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
+from precede.checker.render.report import describe_bounds, format_table
+from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit.explore import collect_packets
 from precede.checker.support.errors import HOLDS, INCOMPLETE

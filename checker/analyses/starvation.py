@@ -26,12 +26,12 @@ from precede.checker.core.identity import freeze, is_identical
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
-from precede.checker.core.report import describe_bounds, format_table
 from precede.checker.core.result import Event, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.system import combine_receipts
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
+from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, Stop, UsageError
 from precede.checker.support.formats.starvation import SILENCE
 from precede.checker.support.progress import Progress

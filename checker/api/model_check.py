@@ -26,6 +26,7 @@ from precede.checker.core.problem import (
     Problem,
     SearchOptions,
 )
+from precede.checker.programs.model import as_program
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, text_callback
@@ -36,7 +37,7 @@ from .results import Checked, Report, save_trace
 from .validation import SEED, Duration, Integer, Rule, build_options, changed_fields, flag_of, validate
 
 if TYPE_CHECKING:
-    from precede.checker.core.programs import Program
+    from precede.checker.programs import Program
     from .replica_check import ReplicaOptions
 
 Engine = Literal["auto", "histories", "states", "z3"]
@@ -178,7 +179,7 @@ class CheckOptions(ProblemOptions):
     @cached_property
     def program_model(self) -> Program | None:
         """The program as a model; None without one. Its processes start on first use."""
-        from precede.checker.core.programs.model import build_program
+        from precede.checker.programs.model import build_program
 
         if self.replica is not None:
             return None
@@ -189,7 +190,7 @@ class CheckOptions(ProblemOptions):
 
         Raises a PrecedeError for a mistake.
         """
-        from precede.checker.core.programs.protocol import IsReplica
+        from precede.checker.programs.protocol import IsReplica
 
         if self.replica is not None and (self.model is not None or self.program is not None):
             raise UsageError("give only one of a model, --program and --replica")
@@ -274,7 +275,7 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
         if sends := options.smaller_default_sends:
             note = f"this model's default is {sends} sends, since {DEFAULT_SENDS} take too long; --sends sets another"
             outcome = replace(outcome, result=replace(outcome.result, notes=(*outcome.result.notes, note)))
-        if (program := problem.calls.program) is not None:
+        if (program := as_program(problem.calls.model)) is not None:
             _ = outcome.trace  # recording it may need the copy
             if outcome.result.completed is not None and outcome.result.verdict != "violated":
                 program.answers.recheck_determinism()

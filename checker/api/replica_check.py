@@ -10,14 +10,14 @@ from typing import Any, Literal
 from precede.checker.core.bounds import MAX_SENDS, ReplicaBounds
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import DEFAULT_PROCESSES
-from precede.checker.core.programs import Program
-from precede.checker.core.replicas.execution import replay_replicas
-from precede.checker.core.replicas.histories import Replicas
-from precede.checker.core.replicas.problem import ReplicaProblem, build_replica_problem
-from precede.checker.core.replicas.source import CLASS_MODEL, ReplicaClass, ReplicaSource, open_class
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.replay import ReplayResult
 from precede.checker.core.trace.values import printable
+from precede.checker.programs import Program
+from precede.checker.replicas.execution import replay_replicas
+from precede.checker.replicas.histories import Replicas
+from precede.checker.replicas.problem import ReplicaProblem, build_replica_problem
+from precede.checker.replicas.source import CLASS_MODEL, ReplicaClass, ReplicaSource, open_class
 from precede.checker.search.deepening import check_deepest_bound, check_with_smaller_bounds, show_progress
 from precede.checker.search.replicas import ReplicaOutcome, build_replica_series, check_replicas
 from precede.checker.support.errors import UsageError

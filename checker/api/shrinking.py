@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from precede.checker.core.programs import Program
+from precede.checker.programs import Program
 from precede.checker.support.progress import ProgressLine, text_callback
 from .results import Report
 from .validation import Duration, validate

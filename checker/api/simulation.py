@@ -67,7 +67,7 @@ class SimulateOptions:
 def run_simulation(options: SimulateOptions, progress: ProgressLine | None = None) -> SimulationResult:
     """Simulate the runs; after Ctrl-C, return those that are finished. Raises a PrecedeError for a mistake."""
     from precede.checker.core.loading import load_model
-    from precede.checker.core.programs.model import build_program
+    from precede.checker.programs.model import build_program
     from precede.checker.simulation.local_runs import SimulationResult, simulate_seeds
     from precede.checker.simulation.workload import Workload
 

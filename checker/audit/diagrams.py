@@ -1,6 +1,6 @@
 """Draw space-time diagrams of violations: the messages of a violating pair or crown, their chain, and nearby events.
 
-An excerpt of the log becomes a trace that keeps the log's names, and `core.diagram` draws it. A *crown* is a cycle of
+An excerpt of the log becomes a trace that keeps the log's names, and `render` draws it. A *crown* is a cycle of
 messages in which each send causally precedes a delivery of the next; it rules out synchronous communication.
 """
 
@@ -12,11 +12,11 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId
-from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.data import LOG_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
 from precede.checker.core.trace.file import serialize_trace
+from precede.checker.render import draw_diagram
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.version import TOOL
 from precede.models import Message

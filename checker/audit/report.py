@@ -13,12 +13,12 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.diagram import chart_of, draw_text
-from precede.checker.core.report import fit_lines, format_table, output_width
 from precede.checker.core.result import JobResult
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.values import printable
+from precede.checker.render import chart_of, draw_text
+from precede.checker.render.report import fit_lines, format_table, output_width
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.formats.audit import AUDIT
 from precede.checker.support.progress import counted

@@ -95,7 +95,7 @@ def _print_rows(
     """Print the table, unless JSON goes to standard output, and write the JSON."""
     from precede.checker.analyses.growth import as_json, table_rows
     from precede.checker.core.limits import counted
-    from precede.checker.core.report import describe_bounds, format_table
+    from precede.checker.render.report import describe_bounds, format_table
 
     out = console_for(json_target)
     try:
@@ -257,7 +257,7 @@ def _describe_machine() -> str:
 def _print_suite(timings: list[Timing], rounds: int, json_target: str | None) -> None:
     """Print the suite's table, if it has rows and JSON does not go to standard output."""
     from precede.checker.analyses.benchmark_suite import CASES, table_rows
-    from precede.checker.core.report import format_table
+    from precede.checker.render.report import format_table
 
     if not timings:
         return
@@ -281,7 +281,7 @@ def _print_measurements(
 ) -> None:
     """Print the comparison's table, if it has rows and JSON does not go to standard output."""
     from precede.checker.analyses.benchmark import table_rows
-    from precede.checker.core.report import describe_bounds, format_table
+    from precede.checker.render.report import describe_bounds, format_table
 
     if not measurements:
         return

@@ -177,8 +177,8 @@ def _print_verdicts(
 ) -> None:  # fmt: skip
     """Print the verdict on each row, and the differences from the registry."""
     from precede.checker.core.limits import counted
-    from precede.checker.core.report import format_table
     from precede.checker.papers.report import detail_lines, summary_table
+    from precede.checker.render.report import format_table
 
     if in_full:
         for one in found:

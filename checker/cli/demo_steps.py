@@ -10,14 +10,14 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.problem import STATE_SEARCH, build_problem
-from precede.checker.core.report import describe_bounds, format_table
 from precede.checker.core.result import Result
-from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.trace import write_trace
 from precede.checker.output.viewer import build_document, render_page
 from precede.checker.papers.tasks import fast_java_startup
+from precede.checker.render import draw_diagram
+from precede.checker.render.report import describe_bounds, format_table
+from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.dispatch import check_problem
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import EnvironmentProblem

@@ -26,7 +26,7 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
     described = [_describe_model(name, model) for name, model in models.items()]
     write_json(json_target, LIST.document(models=described, properties=list(BUILT_IN_PROPERTIES)))
     if json_target != STDOUT:
-        from precede.checker.core.report import format_table, make_console
+        from precede.checker.render.report import format_table, make_console
 
         out = make_console()
         if names:
@@ -41,7 +41,7 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
 
 def _describe_model(name: str, model: Any) -> dict[str, Any]:
     """Return the JSON object of one model."""
-    from precede.checker.core.paper_properties import CLAIMS
+    from precede.checker.paper_properties import CLAIMS
 
     return {
         "name": name,
@@ -83,7 +83,7 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
     """Return the lines of rich text that describe one model."""
     from rich.text import Text
 
-    from precede.checker.core.report import format_table
+    from precede.checker.render.report import format_table
 
     title = f"   {entry['title']}" if entry["title"] else ""
     lines = [Text(entry["name"], style="bold").append(title, style="not bold")]

@@ -196,7 +196,7 @@ def probe_folder(folder: Path | None, flag: str, *names: str) -> None:
 
 def console_for(json_target: str | None) -> Console:
     """Return the console for a command's text. It prints nothing if the JSON goes to standard output."""
-    from precede.checker.core.report import make_console
+    from precede.checker.render.report import make_console
 
     out = make_console()
     out.quiet = json_target == STDOUT

@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from precede.checker.core.replicas.scripts import WRAPPERS, build_wrapper
+from precede.checker.replicas.scripts import WRAPPERS, build_wrapper
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import write_text
 from .options import Seconds, apply_options, trace_file
@@ -84,8 +84,8 @@ def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
         callback = command.callback
 
         def run_with_program(model: str | None, **values: Any) -> Any:
-            from precede.checker.core.programs.model import build_program
-            from precede.checker.core.programs.nodes import BATCH_RULES
+            from precede.checker.core.external import BATCH_RULES
+            from precede.checker.programs.model import build_program
 
             program = build_program(**{name: values.pop(name) for name in ("program", *more, "answer_limit")})
             if program is not None:  # a single run cannot begin again when it meets a batch
@@ -130,7 +130,7 @@ def node(example: str, output: Path | None) -> None:
     """
     from importlib.resources import files
 
-    from precede.checker.core import programs
+    from precede.checker import programs
 
     if example in WRAPPERS:
         source = build_wrapper(example, output.suffix if output else "")

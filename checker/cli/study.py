@@ -148,7 +148,7 @@ def plots(directories: tuple[str, ...]) -> int:
 @study.command()
 def columns() -> None:
     """List the columns of the Parquet table of points, DIR/points."""
-    from precede.checker.core.report import format_table, make_console
+    from precede.checker.render.report import format_table, make_console
     from precede.checker.simulation.tables import COLUMNS
 
     for line in format_table([[name, str(kind), text] for name, (kind, text) in COLUMNS.items()]):
@@ -175,7 +175,7 @@ workload_options = apply_options(
 @json_option
 def throughput(processes: str, deliveries: int, algorithms: str | None, json_target: str | None) -> None:
     """Measure the compiled algorithms: deliveries in a second of CPU time, by algorithm, load and size."""
-    from precede.checker.core.report import format_table, make_console
+    from precede.checker.render.report import format_table, make_console
     from precede.checker.simulation.kernels import KERNELS
     from precede.checker.simulation.throughput import measure_throughput, table_rows
     from precede.checker.support.formats import THROUGHPUT

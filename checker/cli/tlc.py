@@ -152,7 +152,7 @@ def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None,
     expected, 1 when something is not, 3 when a run is incomplete or missing.
     """
     probe_targets(json_target)
-    from precede.checker.core.report import format_table
+    from precede.checker.render.report import format_table
     from precede.checker.support.java import find_jar, find_java
     from precede.checker.tlc import manifest_runs
     from precede.checker.tlc.manifest import read_manifest

@@ -11,8 +11,8 @@ import click
 from precede.checker.api.shrinking import ShrinkOptions, run_shrink
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.problem import build_problem
-from precede.checker.core.programs import Program
 from precede.checker.core.trace.values import printable
+from precede.checker.programs import Program
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.progress import ProgressLine, counted
@@ -76,8 +76,8 @@ def _read_any(file: Path, hints: Mapping[str, str | None]) -> Trace | TlaTrace:
 @ascii_option
 def show(file: Path, verbose: bool, differences: bool, process: str | None, **hints: str | None) -> None:
     """Print a trace: its diagram, and what each step changed."""
-    from precede.checker.core.run_report import trace_lines
     from precede.checker.core.trace import Trace
+    from precede.checker.render.run_report import trace_lines
     from precede.checker.tlc import trace_text
 
     trace, out = _read_any(file, hints), console_for(None)

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from precede.models import Model
+
 
 class Departure(NamedTuple):
     """How a default reading departs from its source, and the readings that follow the source instead.
@@ -62,3 +64,16 @@ def describe_departures(model: str, readings: Mapping[str, str]) -> list[str]:
         f"precede check {model} {' '.join(f'--reading {literal}' for literal in departure.literal)}"
         for id, departure in reversed(find_departures(readings).items())  # a variant's own reading comes first
     ]
+
+
+def credit_title(title: str, status: str) -> str:
+    """Return a model's title, "Authors: idea". If its `status` is "reconstructed", say so beside the authors."""
+    authors, colon, idea = title.partition(": ")
+    return f"{authors} (reconstructed){colon}{idea}" if title and status.startswith("reconstructed") else title
+
+
+def readings_suffix(readings: Mapping[str, str], model: Model | type[Model] | None = None) -> str:
+    """Return ", readings KS-2a KS-10b", without the default readings of `model`; "" if none is left."""
+    defaults = {} if model is None else {id: field.default for id, (field, _) in model.readings().items()}
+    chosen = " ".join(f"{id}{letter}" for id, letter in readings.items() if letter != defaults.get(id))
+    return f", readings {chosen}" if chosen else ""

@@ -119,9 +119,9 @@ def build_problem(
     A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
     Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
     """
+    from .external import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, ExternalProgram
     from .loading import load_model
     from .model_calls import ModelCalls
-    from .programs.model import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, Program
     from .properties import select_properties
 
     if partial_sends and not crashes:
@@ -162,7 +162,7 @@ def build_problem(
             model, processes, sends, sends_per_process, dests, groups, channel, self_addressed, duplicates, losses,
             crashes, restarts, (*settings, f"groups={groups}"), readings, properties, scenario, partial_sends,
         )  # fmt: skip
-    if isinstance(loaded.model, Program) and loaded.model.is_maelstrom(bounds.processes):
+    if isinstance(loaded.model, ExternalProgram) and loaded.model.is_maelstrom(bounds.processes):
         selected = selected if properties else MAELSTROM_PROPERTIES
         own_copy = "network" if self_addressed == "forbidden" and script is None else self_addressed  # it is in `read`
         bounds = replace(bounds, sends=MAELSTROM_SENDS if sends is None else sends, self_addressed=own_copy)

@@ -18,6 +18,8 @@ from typing import Any
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
 from precede.models import Model, Packet, Signal
 from precede.models.catalog import CATALOG
+from .claims import load_claims
+from .external import NO_FAILURE, Body, ExternalProgram, ProgramState
 from .loading.user_code import (
     calls_user_code,
     error_line,
@@ -30,8 +32,6 @@ from .loading.user_code import (
 from .model_calls.set_order import DEPENDS_ON_ORDER, MAX_CACHED, REBUILT, REVERSED, UNCHANGED, SetOrder, orders_to_try
 from .model_calls.snapshots import copy_each
 from .model_calls.values import copy_value, is_plain, type_with_article
-from .programs import Body, Node, Program
-from .programs.model import NO_FAILURE
 
 LOCAL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 """The built-in properties that every engine can check."""
@@ -99,16 +99,13 @@ def add_claim_statement(name: str, explanation: str) -> str:
     """Return the explanation of a violation, with the claim's statement appended if the property is a claim."""
     if explanation != f"{name} does not hold":
         return explanation
-    from .paper_properties import CLAIMS
-
-    return f'{explanation} ("{CLAIMS[name].statement}")' if name in CLAIMS else explanation
+    claim = load_claims().get(name)
+    return explanation if claim is None else f'{explanation} ("{claim.statement}")'
 
 
 def _find_claim(spec: str, name: str | None) -> UserProperty | None:
     """Return the paper's claim with the id `spec` as a property; None if there is none."""
-    from .paper_properties import CLAIMS
-
-    claim = next((c for c in CLAIMS.values() if c.id.lower() == spec.lower()), None)
+    claim = next((c for c in load_claims().values() if c.id.lower() == spec.lower()), None)
     if claim is None:
         return None
     if name in CATALOG and name not in claim.models:
@@ -117,7 +114,7 @@ def _find_claim(spec: str, name: str | None) -> UserProperty | None:
     return UserProperty(claim.id, kind, needs, _wrap_with_error_checks(claim.id, claim.judge), function=claim.judge)
 
 
-NO_FAILURE_PROPERTY = UserProperty(NO_FAILURE, "state", frozenset({"state"}), lambda state: state.reply.error is None)
+NO_FAILURE_PROPERTY = UserProperty(NO_FAILURE, "state", frozenset({"state"}), lambda state: state.failure is None)
 FAULT_PROPERTIES = ("Delivery", "Integrity")
 """The properties that faults endanger in any algorithm. With faults they are checked by default."""
 
@@ -138,7 +135,7 @@ def select_properties(
     """
     if not specs:
         return tuple(dict.fromkeys((*_claimed_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
-    own = {NO_FAILURE: NO_FAILURE_PROPERTY} if isinstance(model, Program) else {}
+    own = {NO_FAILURE: NO_FAILURE_PROPERTY} if isinstance(model, ExternalProgram) else {}
     named = {s: own.get(s) or _find_claim(s, name) or _resolve_property(s) for s in specs if isinstance(s, str)}
     by_name: dict[str, str | UserProperty] = {}
     for spec in specs:
@@ -146,7 +143,7 @@ def select_properties(
         item = named[spec] if isinstance(spec, str) else _property_with_unique_name(spec, others)
         by_name.setdefault(property_name(item), item)
     chosen = tuple(by_name.values())
-    return tuple(map(_adapt_to_program, chosen)) if isinstance(model, Program) else chosen
+    return tuple(map(_adapt_to_program, chosen)) if isinstance(model, ExternalProgram) else chosen
 
 
 def unwrap_partial(function: Any) -> tuple[Any, tuple[Any, ...], dict[str, Any]]:
@@ -159,14 +156,12 @@ def unwrap_partial(function: Any) -> tuple[Any, tuple[Any, ...], dict[str, Any]]
 
 def _property_with_unique_name(function: Callable[..., bool], others: Sequence[str | UserProperty]) -> UserProperty:
     """Return a function as a property, under a name that no other property has."""
-    from .paper_properties import CLAIMS
-
     for other in others:
         if isinstance(other, UserProperty) and other.function is function:
             return other
     inner = unwrap_partial(function)[0]
     base = str(getattr(function, "__name__", getattr(inner, "__name__", type(inner).__name__)))
-    used = {*BUILT_IN_PROPERTIES, *CLAIMS, *map(property_name, others)}
+    used = {*BUILT_IN_PROPERTIES, *load_claims(), *map(property_name, others)}
     names = (base if number == 1 else f"{base}#{number}" for number in count(1))
     return _make_user_property(next(name for name in names if name not in used), base, function)
 
@@ -185,13 +180,13 @@ def decode_program_value(value: Any) -> Any:
 
     Raises PropertyError for a state that the program did not report.
     """
-    if isinstance(value, Node):
-        if value.reply.state is None:
+    if isinstance(value, ProgramState):
+        if value.reported_state is None:
             raise PropertyError(
                 'a property reads the state, but the program answered without "state": add it to every answer, also '
                 "to that to init"
             )
-        return json.loads(value.reply.state)
+        return json.loads(value.reported_state)
     if isinstance(value, Packet | Signal) and isinstance(value.control, Body):
         return value._replace(control=value.control.shown())
     return tuple(map(decode_program_value, value)) if type(value) is tuple else value

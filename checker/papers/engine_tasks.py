@@ -28,9 +28,9 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import select_properties
-from precede.checker.core.report import describe_bounds
 from precede.checker.core.result import Counterexample, Result
 from precede.checker.core.trace import Trace, record_trace
+from precede.checker.render.report import describe_bounds
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit.breadth_first import BreadthFirstSearch
 from precede.checker.search.explicit.decoding import Decoder

@@ -7,7 +7,8 @@ from collections.abc import Iterator, Sequence
 
 from rich.text import Text
 
-from precede.checker.core.report import credit_title, format_table
+from precede.checker.core.departures import credit_title
+from precede.checker.render.report import format_table
 from precede.models.catalog import CATALOG
 from .report import spell_out_verdict, style_verdict
 from .rows import RegistryRow

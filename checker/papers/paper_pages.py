@@ -17,9 +17,9 @@ from itertools import groupby
 from pathlib import Path
 from urllib.parse import quote
 
-from precede.checker.core.report import describe_bounds
 from precede.checker.core.result import ReceiveEvent
 from precede.checker.core.trace import Trace, TraceStep, read_trace
+from precede.checker.render.report import describe_bounds
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import require_writable, write_text
 from .counterexample_files import find_stored_trace

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from precede.checker.core.properties import add_claim_statement
-from precede.checker.core.report import Cell
+from precede.checker.render.report import Cell
 from precede.checker.support.formats.verdicts import VERDICTS
 from .counterexample_files import find_stored_trace
 from .session import DecidedRow, EvidenceResult

@@ -16,17 +16,10 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.departures import readings_suffix
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
-from precede.checker.core.report import (
-    arrange_report,
-    describe_bounds,
-    format_table,
-    readings_suffix,
-    unchecked_order_suffix,
-)
 from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent
-from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import explain_violation
 from precede.checker.core.semantics.local_steps import Transit
@@ -35,6 +28,8 @@ from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.core.vacuity import REQUIRED_EVENTS
+from precede.checker.render.report import arrange_report, describe_bounds, format_table, unchecked_order_suffix
+from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, UsageError
 from precede.checker.support.formats.proofs import BOUNDED
 from precede.checker.support.progress import counted

@@ -11,8 +11,8 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.problem import Problem
-from precede.checker.core.report import format_table
 from precede.checker.core.trace import write_trace
+from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, UsageError
 from precede.checker.support.formats import PROOFS
 from precede.proofs import catalog

@@ -28,8 +28,8 @@ from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
-from precede.checker.core.report import describe_bounds, format_table
 from precede.checker.core.semantics.event_text import format_message_id
+from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.search.dispatch import model_check
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.formats.proofs import MINIMAL

@@ -18,6 +18,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, Problem
 from precede.checker.core.properties import is_global, property_name
 from precede.checker.core.result import Detail, Result
+from precede.checker.programs.model import as_program
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
 from precede.checker.support.stop_reason import StopReason, is_interrupt
@@ -70,7 +71,7 @@ def model_check(problem: Problem, on_progress: OnProgress = None, series: Series
     UsageError if the requested engine does not apply, and ModelError if the model breaks its contract.
     """
     series = series or build_series(problem)
-    program = problem.calls.program
+    program = as_program(problem.calls.model)
     if program is None:
         try:
             result = _choose_engine_and_search(problem, on_progress, series)
@@ -118,9 +119,9 @@ def copy_program(problem: Problem) -> Problem:
 
     The copy has its own processes and answers. It leaves the final test of determinism to the original.
     """
-    if problem.calls.program is None:
+    if (original := as_program(problem.calls.model)) is None:
         return problem
-    program = replace(problem.calls.program)
+    program = replace(original)
     program.answers.is_rechecked = False
     return replace(problem, calls=ModelCalls(replace(problem.calls.loaded, model=program), problem.bounds))
 
@@ -144,7 +145,7 @@ def _search_short_runs_first(problem: Problem, on_progress: OnProgress, series: 
             engines = _EngineRunner(replace(limits, spent=limits.spent + spent), on_progress, series)
             result = complete_reduced_result(problem, engines.run_states, guessed)
             return replace(result, seconds=spent + engines.seconds)
-    program = problem.calls.program
+    program = as_program(problem.calls.model)
     has_many_runs = program and (any(problem.bounds.faults) or program.answers.sends_extra_packets)
     if program and has_many_runs and not program.merge_states and not limits.is_nested:
         warnings.warn(MANY_RUNS_WARNING, stacklevel=1)
@@ -277,7 +278,8 @@ def _allows_histories(problem: Problem) -> bool:
 def _is_simple_problem(problem: Problem) -> bool:
     """Return whether there are no buffers, relays, signals, semantic order, ordered channels, faults or scenario."""
     calls = problem.calls
-    is_direct = calls.model.direct or (calls.program is not None and not calls.program.answers.sends_extra_packets)
+    program = as_program(calls.model)
+    is_direct = calls.model.direct or (program is not None and not program.answers.sends_extra_packets)
     is_free = calls.channel_rule == "unordered" and not any(problem.bounds.faults) and problem.scenario is None
     return is_direct and is_free and not calls.model.semantic
 

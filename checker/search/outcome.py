@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 
 from precede.checker.core.problem import Problem
-from precede.checker.core.report import result_lines, shortest_violation
 from precede.checker.core.result import Result
+from precede.checker.render.report import result_lines, shortest_violation
 from precede.checker.support.errors import PrecedeError
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ class CheckOutcome:
             yield from result_lines(self.result, model.title, self.verbose, model)
             raise
         if trace is not None:
-            from precede.checker.core.run_report import counterexample_lines
+            from precede.checker.render.run_report import counterexample_lines
 
             run = counterexample_lines(trace, self.verbose)
         yield from result_lines(self.result, model.title, self.verbose, model, run)

@@ -16,16 +16,17 @@ from itertools import chain
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
-from precede.checker.core.programs import Program, ProgramError, control
-from precede.checker.core.programs.child import ChildProcess
-from precede.checker.core.programs.conformance import Continuations, find_difference, list_chunks
-from precede.checker.core.programs.guessing import GUESSES, GuessedProgram
-from precede.checker.core.programs.nodes import Node
 from precede.checker.core.properties import NO_FAILURE_PROPERTY, property_name
 from precede.checker.core.result import Detail, PropertyResult, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.system import ImpossibleStep
+from precede.checker.programs import Program, ProgramError, control
+from precede.checker.programs.child import ChildProcess
+from precede.checker.programs.conformance import Continuations, find_difference, list_chunks
+from precede.checker.programs.guessing import GUESSES, GuessedProgram
+from precede.checker.programs.model import as_program
+from precede.checker.programs.nodes import Node
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import ModelError
 from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
@@ -45,7 +46,7 @@ VIOLATION_FOUND = "a violation was found; --engine states goes on to decide the 
 
 def may_guess(problem: Problem) -> bool:
     """Return whether the problem has a program whose inputs can come in many orders, and a guess can be tested."""
-    program, bounds = problem.calls.program, problem.bounds
+    program, bounds = as_program(problem.calls.model), problem.bounds
     if program is None or program.merge_states or bounds.restarts or not may_reduce(problem):
         return False
     if control.CLOCK in program.answers.remarks or program.is_maelstrom(bounds.processes):
@@ -58,9 +59,9 @@ class Guesser:
     """Tries one guess after another on a problem for which `may_guess` is true, within the problem's limits."""
 
     def __init__(self, problem: Problem, on_progress: OnProgress) -> None:
-        assert problem.calls.program is not None
+        assert isinstance(problem.calls.model, Program)
         self._problem, self._on_progress = problem, on_progress
-        self._program: Program = problem.calls.program
+        self._program: Program = problem.calls.model
         self._started = search_time()
 
     @property

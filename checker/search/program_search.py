@@ -8,10 +8,10 @@ from dataclasses import replace
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, Problem
-from precede.checker.core.programs import Program, ProgramError
-from precede.checker.core.programs.slow_timers import SlowTimerProgram
 from precede.checker.core.properties import NO_FAILURE_PROPERTY, property_name
 from precede.checker.core.result import JointEvent, PropertyResult, Result
+from precede.checker.programs import Program, ProgramError
+from precede.checker.programs.slow_timers import SlowTimerProgram
 from .explicit.explore import explore
 from .outcome import CheckOutcome
 from .program_confirmation import confirm_program_result

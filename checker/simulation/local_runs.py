@@ -14,9 +14,9 @@ from typing import Any
 
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.user_code import format_exception, redirect_stdout_to_stderr
-from precede.checker.core.programs.model import LiveProgram, Program
-from precede.checker.core.report import format_table
 from precede.checker.core.result import JobResult
+from precede.checker.programs.model import LiveProgram, Program
+from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError
 from precede.checker.support.formats import SIMULATION
 from precede.models import Model

@@ -10,7 +10,7 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.report import format_table
+from precede.checker.render.report import format_table
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import STUDY_CLAIMS

@@ -19,8 +19,8 @@ import numpy as np
 
 from precede.checker.core.model_calls.contract import packet_size
 from precede.checker.core.model_calls.snapshots import PureModel
-from precede.checker.core.programs.model import Program
 from precede.checker.core.protocols import AtomicDelivery, find_hooks
+from precede.checker.programs.model import Program
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Message, Model, Packet, Signal, Step
 from precede.models.gk import GK

@@ -13,8 +13,8 @@ from itertools import permutations
 from pathlib import Path
 from typing import NamedTuple
 
-from precede.checker.core.report import explain_incomplete
 from precede.checker.core.result import Result
+from precede.checker.render.report import explain_incomplete
 from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
 from .mapping import TlaState, map_state

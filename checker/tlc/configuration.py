@@ -13,9 +13,9 @@ from typing import Any
 
 from precede.checker.core import tla_specs
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.paper_properties import CLAIMS
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.tla_specs import SPEC_MODULES, collect_definitions
+from precede.checker.paper_properties import CLAIMS
 from precede.checker.support.errors import UsageError
 
 INVARIANTS = {

@@ -13,7 +13,7 @@ from typing import Any
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import select_properties
-from precede.checker.core.report import explain_incomplete
+from precede.checker.render.report import explain_incomplete
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits
 from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, UsageError

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from rich.text import Text
 
-from precede.checker.core.report import STYLES, describe_bounds, fit_lines, format_readings, format_table
 from precede.checker.core.result import Detail, Result
 from precede.checker.core.tla_specs import SPEC_MODULES
+from precede.checker.render.report import STYLES, describe_bounds, fit_lines, format_readings, format_table
 from .comparison import StateSetComparison, compare_results
 from .output import ActionCount
 from .result import TlcResult

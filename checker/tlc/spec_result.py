@@ -8,9 +8,9 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.report import STYLES, fit_lines
 from precede.checker.core.result import JobResult
 from precede.checker.core.trace.values import printable
+from precede.checker.render.report import STYLES, fit_lines
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
 from precede.checker.support.formats import TLC_SPEC
 from precede.checker.support.progress import counted, join_with_and

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 from rich.text import Text
 
-from precede.checker.core.diagram import Arrow, Chart, Row, draw_text
-from precede.checker.core.diagram.text import MAX_ROWS
-from precede.checker.core.report import fit_lines
 from precede.checker.core.trace.values import printable
+from precede.checker.render import Arrow, Chart, Row, draw_text
+from precede.checker.render.report import fit_lines
+from precede.checker.render.text import MAX_ROWS
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import counted
 from .changes import list_changes

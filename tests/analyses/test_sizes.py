@@ -9,7 +9,6 @@ from collections import Counter
 
 import pytest
 
-import toy_models as toys
 from precede.checker.analyses.sizes import SizeStatistics, measure_sizes
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
@@ -20,6 +19,7 @@ from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.support import formats
 from precede.checker.support.errors import ModelError
 from precede.models import Packet, Signal
+from tests.common.fixtures import toy_models as toys
 
 
 def sizes_of(model, sends=3, **more):

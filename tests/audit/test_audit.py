@@ -16,14 +16,14 @@ import pyarrow as pa
 import pytest
 from pyarrow import parquet
 
-from audit_logs import TRIANGLE, run_audit, write_log
 from precede.checker.audit import log_generator
 from precede.checker.audit.readers.shiviz import KNOWN_PARSERS
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent
 from precede.checker.core.trace.file import write_trace
-from schedules import random_trace, triangle_trace
+from tests.common.fixtures.audit_logs import TRIANGLE, run_audit, write_log
+from tests.common.fixtures.schedules import random_trace, triangle_trace
 
 DATA = Path(__file__).parents[1] / "data"
 PUBLIC_LOGS = {  # execution: events, processes, messages, verdict

@@ -8,9 +8,9 @@ import json
 import pyarrow as pa
 import pytest
 
-from audit_reference import Reference, random_run
 from precede.checker.audit.execution_analysis import analyse_execution
 from precede.checker.audit.tables import DELIVER, SEND, events_from_columns
+from tests.common.oracles.audit_reference import Reference, random_run
 
 
 def events_table(events):

@@ -6,7 +6,7 @@ import random
 import pytest
 
 import precede
-from audit_logs import write_log
+from tests.common.fixtures.audit_logs import write_log
 
 KINDS = {"server": 2, "client": 3, "send": 4, "process": 5}
 REVERSED = "; c process pb 50 51 b; c process pa 52 53 a"

@@ -8,10 +8,10 @@ counts the deliveries that an algorithm would delay, and a copy is a message on 
 import pytest
 
 import precede
-from audit_reference import Reference, random_run, to_event_table
 from precede.checker.audit import costs
 from precede.checker.audit.costs import compute_costs_compiled
 from precede.checker.audit.execution_analysis import analyse_execution
+from tests.common.oracles.audit_reference import Reference, random_run, to_event_table
 
 
 @pytest.mark.parametrize("lost", [pytest.param(0, marks=pytest.mark.sweep), 0.2])

@@ -5,7 +5,7 @@ import json
 import pytest
 
 import precede
-from audit_logs import write_log
+from tests.common.fixtures.audit_logs import write_log
 
 SENDS = [("shop", "published", "m1"), ("shop", "published", "m2")]
 

@@ -9,13 +9,13 @@ import sys
 
 import pytest
 
-from audit_formats import LINE_WRITERS
-from audit_logs import TRIANGLE, write_log
-from audit_reference import Reference, random_run
 from precede.checker.audit.monitor import Event, Monitor
 from precede.checker.audit.sources import ReadOptions
 from precede.checker.audit.stream import follow, stream_file
 from precede.checker.audit.tables import DELIVER, KIND_NAMES, SEND
+from tests.common.fixtures.audit_formats import LINE_WRITERS
+from tests.common.fixtures.audit_logs import TRIANGLE, write_log
+from tests.common.oracles.audit_reference import Reference, random_run
 
 
 def follow_text(text, size=100, window=100):

@@ -15,9 +15,6 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from audit_formats import WRITERS, ndjson, spans
-from audit_logs import TRIANGLE, run_audit, write_log
-from audit_reference import Reference, random_run
 from precede.checker.audit import runner
 from precede.checker.audit.readers.times import parse_times
 from precede.checker.audit.readers.vocabulary import Vocabulary
@@ -25,6 +22,9 @@ from precede.checker.audit.sources import ReadOptions
 from precede.checker.audit.tables import DELIVER, OTHER, RECEIVE, SEND
 from precede.checker.cli import run
 from precede.checker.support.errors import EnvironmentProblem
+from tests.common.fixtures.audit_formats import WRITERS, ndjson, spans
+from tests.common.fixtures.audit_logs import TRIANGLE, run_audit, write_log
+from tests.common.oracles.audit_reference import Reference, random_run
 
 LOGS = Path(__file__).parents[1] / "data" / "logs"
 CLEAN_LOG = "".join(TRIANGLE.splitlines(keepends=True)[:3])

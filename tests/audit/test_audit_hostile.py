@@ -8,9 +8,9 @@ import json
 
 import pytest
 
-from audit_logs import TRIANGLE, run_audit, write_log
 from precede.checker.audit.readers.encodings import MAX_LINE_LENGTH
 from precede.checker.cli import run
+from tests.common.fixtures.audit_logs import TRIANGLE, run_audit, write_log
 
 BROKEN_LINES = {
     b"{": "not JSON",

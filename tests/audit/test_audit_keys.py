@@ -7,13 +7,13 @@ import pandas as pd
 import pytest
 
 import precede
-from audit_logs import write_log
-from keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
 from precede.checker.audit.handler_order import OrderRules
 from precede.checker.audit.sources import ReadOptions
 from precede.checker.audit.stream import follow
 from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import UsageError
+from tests.common.fixtures.audit_logs import write_log
+from tests.common.oracles.keyed_reference import check_keys, random_keyed_run, to_ndjson, to_otlp
 
 OUTCOMES = {0, 3, 12}
 

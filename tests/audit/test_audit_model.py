@@ -7,9 +7,9 @@ violated, and 3 incomplete.
 
 import pytest
 
-from audit_formats import ndjson, to_records
-from audit_logs import TRIANGLE, run_audit, write_log
-from audit_reference import Reference, random_run
+from tests.common.fixtures.audit_formats import ndjson, to_records
+from tests.common.fixtures.audit_logs import TRIANGLE, run_audit, write_log
+from tests.common.oracles.audit_reference import Reference, random_run
 
 CONCURRENT_SENDS = "a sends m1 to c\nb sends m2 to c\n"
 REORDERED_ARRIVALS = "a sends m1 to c\na sends m2 to c\nc recv m2\nc recv m1\nc delivers m1\n"

@@ -10,8 +10,8 @@ import random
 
 import pytest
 
-from audit_reference import Reference, random_run, to_event_table
 from precede.checker.audit.execution_analysis import analyse_execution
+from tests.common.oracles.audit_reference import Reference, random_run, to_event_table
 
 SEEDS = range(400)
 

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 import precede
-from audit_logs import run_audit, write_log
 from precede.checker.audit.sources import ReadOptions
 from precede.checker.audit.stream import follow
 from precede.checker.cli import run
+from tests.common.fixtures.audit_logs import run_audit, write_log
 
 CASES = Path(__file__).parents[1] / "data" / "telemetry"
 KEY = "messaging.kafka.message.key"

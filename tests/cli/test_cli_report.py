@@ -6,8 +6,14 @@ from types import SimpleNamespace
 import pytest
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.report import describe_bounds, format_table, format_verdict, result_lines, shortest_violation
 from precede.checker.core.result import Counterexample, LabelCount, PropertyResult, Result, SendEvent
+from precede.checker.render.report import (
+    describe_bounds,
+    format_table,
+    format_verdict,
+    result_lines,
+    shortest_violation,
+)
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.progress import ProgressLine, format_bytes, format_progress

@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from forced_workers import force_workers
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.histories import explore_histories
+from tests.common.support.forced_workers import force_workers
 
 USER_MODEL = """
 from __future__ import annotations

@@ -4,11 +4,11 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.report import format_verdict
 from precede.checker.core.result import PropertyResult, Result
+from precede.checker.render.report import format_verdict
 from precede.checker.search.explicit import explore
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED
-from schedules import calls_of
+from tests.common.fixtures.schedules import calls_of
 
 
 def make_result(complete: bool, **verdicts: str) -> Result:

@@ -12,7 +12,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import ImpossibleStep, Run
-from schedules import TRIANGLE, calls_of, random_schedule, write_user_model
+from tests.common.fixtures.schedules import TRIANGLE, calls_of, random_schedule, write_user_model
 
 
 def make_run(model: str, readings: tuple[str, ...] = (), **bounds: object) -> Run:

@@ -11,7 +11,6 @@ from copy import copy
 
 import pytest
 
-import toy_models as toys
 from precede.checker.core.result import Event, FaultEvent
 from precede.checker.core.semantics import Run, StepTaken
 from precede.checker.core.semantics.event_text import event_kind
@@ -20,7 +19,8 @@ from precede.checker.core.semantics.violations import is_violated_in_state
 from precede.models import Model
 from precede.models.gk import GK
 from precede.models.ks_arrival import KSArrival
-from reference_explorer import DOWN, Local, ReferenceExplorer, ReferenceState, Transit
+from tests.common.fixtures import toy_models as toys
+from tests.common.oracles.reference_explorer import DOWN, Local, ReferenceExplorer, ReferenceState, Transit
 
 WALKS = 4
 MAX_STEPS = 14

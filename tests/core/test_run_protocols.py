@@ -11,13 +11,13 @@ from __future__ import annotations
 
 import pytest
 
-import toy_models as toys
 from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.core.scenario import parse_scenario, scripted_bounds
 from precede.checker.core.semantics import ImpossibleStep, Run
 from precede.checker.support.errors import ModelError
 from precede.models import Signal
-from toy_models import send
+from tests.common.fixtures import toy_models as toys
+from tests.common.fixtures.toy_models import send
 
 
 def make_run(model, *events, **bounds):

@@ -22,7 +22,7 @@ from precede.checker.core.scenario import (
 )
 from precede.checker.core.semantics import ImpossibleStep, Run
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem
-from schedules import SCENARIO_FILES, SCENARIOS, calls_of, start_scenario, write_user_model
+from tests.common.fixtures.schedules import SCENARIO_FILES, SCENARIOS, calls_of, start_scenario, write_user_model
 
 TRIANGLE = """
 processes 3

@@ -13,7 +13,6 @@ from typing import Any
 
 import pytest
 
-from forced_workers import force_workers
 from precede import check
 from precede.checker.core import model_calls
 from precede.checker.core.bounds import Bounds
@@ -27,6 +26,7 @@ from precede.checker.prover.symexec.sources import find_definition
 from precede.checker.support.errors import ModelError
 from precede.models import Packet
 from precede.models.catalog import CATALOG
+from tests.common.support.forced_workers import force_workers
 from .test_mutable_states import PROGRAMS, describe_graph, random_graph
 
 MODELS = Path(__file__).parents[2] / "models"

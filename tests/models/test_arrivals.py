@@ -18,7 +18,6 @@ from typing import Any
 
 import pytest
 
-from claim_evaluation import false_claims
 from precede.models import Message, Model
 from precede.models.arrivals import Arrivals
 from precede.models.buffered import buffered
@@ -27,7 +26,8 @@ from precede.models.ks import KS
 from precede.models.oracle import Oracle
 from precede.models.rst import RST
 from precede.models.ses import SES
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
+from tests.common.support.claim_evaluation import false_claims
 
 
 @pytest.mark.sweep(

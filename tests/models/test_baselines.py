@@ -30,8 +30,8 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import LOCAL_PROPERTIES
 from precede.checker.core.result import Result
 from precede.checker.search.explicit import explore
-from reference_explorer import ReferenceExplorer
-from slow_cases import sweep_except
+from tests.common.oracles.reference_explorer import ReferenceExplorer
+from tests.common.support.slow_cases import sweep_except
 
 Shortest = dict[str, int]
 """Property -> the number of steps of a shortest run that violates it."""

@@ -22,7 +22,7 @@ import pytest
 
 from precede.models import Message, Packet, Step
 from precede.models.birman_joseph import BirmanJoseph, BirmanJosephState, Held, Ids, Labelled
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 NONE: Ids = frozenset()
 TO_3, TO_2, ANSWER = Message(1, 1, frozenset({3})), Message(1, 2, frozenset({2})), Message(2, 1, frozenset({3}))

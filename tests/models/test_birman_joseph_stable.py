@@ -18,7 +18,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.models import Message, Packet, Signal, Step
 from precede.models.birman_joseph_stable import BirmanJosephStable, BirmanJosephStableState
-from reference_explorer import ReferenceExplorer, StateGraph
+from tests.common.oracles.reference_explorer import ReferenceExplorer, StateGraph
 
 MODEL = BirmanJosephStable()
 TO_3, TO_2, ANSWER = Message(1, 1, frozenset({3})), Message(1, 2, frozenset({2})), Message(2, 1, frozenset({3}))

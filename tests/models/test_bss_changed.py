@@ -22,7 +22,7 @@ import pytest
 
 from precede.models import Message, Packet, Step
 from precede.models.bss_changed import BSSChanged, BSSChangedState
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 A, B, ALL = frozenset({1, 2}), frozenset({2, 3}), frozenset({1, 2, 3})
 TRIANGLE = (A, B, frozenset({1, 3}))

@@ -21,7 +21,7 @@ import pytest
 
 from precede.models import Message, Packet, Step
 from precede.models.bss_groups import BSSGroups, BSSGroupsState, Clocks
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 A, B, ALL = frozenset({1, 2}), frozenset({2, 3}), frozenset({1, 2, 3})
 TRIANGLE = (A, B, frozenset({1, 3}))

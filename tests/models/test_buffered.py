@@ -28,7 +28,7 @@ from precede.models.jang import Jang
 from precede.models.ks import KS
 from precede.models.null import Null
 from precede.models.rst import RST
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 ZERO = ((0, 0, 0),) * 3
 NEEDS_FIRST_OF_1 = ((0, 0, 1), (0, 0, 0), (0, 0, 0))

@@ -23,7 +23,7 @@ import pytest
 
 from precede.models import Message, Packet, Step
 from precede.models.centralised import Centralised
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 BOTH, OWN_TOO, THREE_ONLY = frozenset({1, 3}), frozenset({2, 3}), frozenset({3})
 

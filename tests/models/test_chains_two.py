@@ -23,12 +23,12 @@ from typing import Any
 
 import pytest
 
-from claim_evaluation import holds
 from precede.checker.core.causal_past import Past
-from precede.checker.core.paper_properties.chains import respects_chains as in_order
+from precede.checker.paper_properties.chains import respects_chains as in_order
 from precede.models import Message, Packet, Step
 from precede.models.chains_two import ChainsTwo, ChainsTwoState, Identifiers
-from reference_explorer import StateGraph, explored
+from tests.common.oracles.reference_explorer import StateGraph, explored
+from tests.common.support.claim_evaluation import holds
 
 STATE = ChainsTwoState(1, (0, 2, 1), ((0, 3, 4), (2, 0, 1), (1, 0, 0)))
 """The state of P1 among three processes."""

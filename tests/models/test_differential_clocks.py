@@ -24,7 +24,7 @@ import pytest
 
 from precede.models import Message, Packet, Step
 from precede.models.differential_clocks import DifferentialClocks, DifferentialClocksState
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 ZERO = (0, 0, 0)
 NOTHING = frozenset[tuple[Message, tuple[int, ...]]]()

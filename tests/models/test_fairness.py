@@ -17,8 +17,8 @@ from precede.models.ks import KS
 from precede.models.psync_requests import PsyncRequests
 from precede.models.sa import SA
 from precede.models.serialised_broadcast import SerialisedBroadcast
-from reference_explorer import explored
-from starvation import starving_states, starving_states_by_process
+from tests.common.fixtures.starvation import starving_states, starving_states_by_process
+from tests.common.oracles.reference_explorer import explored
 
 
 @pytest.mark.sweep

@@ -23,7 +23,7 @@ import pytest
 from precede.models import Message, Packet, Step
 from precede.models.gk import GK, GKControl, GKState
 from precede.models.gk_vectors import added, less, maximum, zeros
-from scripted_run import internal, receive, run_script, send
+from tests.common.support.scripted_run import internal, receive, run_script, send
 
 ZERO = zeros(3, 0)
 

@@ -25,7 +25,7 @@ from precede.checker.core.causal_past import Past, Sent
 from precede.models.gk import GK
 from precede.models.gk_vectors import added
 from precede.models.rst import RST, RSTState
-from reference_explorer import ReferenceState, explored
+from tests.common.oracles.reference_explorer import ReferenceState, explored
 
 MULTICAST = (("sends", 2),)
 UNICAST = (("sends", 3), ("dests", "unicast"))

@@ -22,7 +22,7 @@ import pytest
 
 from precede.models import Message, Packet, Sets, Step
 from precede.models.hierarchical import Hierarchical
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 
 def single_step(steps: object) -> Step:

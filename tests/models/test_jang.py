@@ -22,7 +22,7 @@ import pytest
 
 from precede.models import Message, Packet, Step
 from precede.models.jang import Jang, JangControl, JangState, Tuples
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 
 def tuples(*items: tuple[int, int, set[int]]) -> Tuples:

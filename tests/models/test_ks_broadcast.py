@@ -22,7 +22,7 @@ from precede.models import Message, Packet, Step
 from precede.models.bss import BSS, BSSState
 from precede.models.ks import KS
 from precede.models.ks_broadcast import KSBroadcast, KSBroadcastState
-from reference_explorer import Local, ReferenceState, Transit, explored
+from tests.common.oracles.reference_explorer import Local, ReferenceState, Transit, explored
 
 STATE = KSBroadcastState(1, 3, (0, 1, 2), (3, 1, 2))
 """P1 has sent three messages, and has delivered one from P2 and two from P3."""

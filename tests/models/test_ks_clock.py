@@ -21,7 +21,7 @@ import pytest
 from precede.checker.core.causal_past import Past, Sent
 from precede.models import Message, Packet, Step
 from precede.models.ks_clock import KSClock, Stamped
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 
 def test_messages_are_named_by_the_clock() -> None:

@@ -20,7 +20,7 @@ import pytest
 from precede.models import Message, Packet, Step
 from precede.models.ks import FrozenEntries, KSState
 from precede.models.ks_complement import Encoded, Encoding, KSComplement, KSComplementChanging, decoded, encoded
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 O_M: FrozenEntries = frozenset(
     {((1, 1), frozenset({2})), ((1, 2), frozenset({1, 3, 4, 5})), ((2, 1), frozenset({1, 2, 3})), ((3, 1), frozenset())}

@@ -24,8 +24,8 @@ import pytest
 
 from precede.models import Message, Packet, Step
 from precede.models.ks_differences import Difference, KSDifferences
-from reference_explorer import explored
-from scripted_run import receive, run_script, send
+from tests.common.oracles.reference_explorer import explored
+from tests.common.support.scripted_run import receive, run_script, send
 
 
 def send_from_1(model: KSDifferences, state: Any, number: int, *dests: int) -> Step:

@@ -25,7 +25,7 @@ import pytest
 from precede.models import Message, Step, ks_dynamic
 from precede.models.ks import FrozenEntries
 from precede.models.ks_dynamic import INCARNATION, KSDynamic
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 EMPTY = frozenset[int]()
 LOG: FrozenEntries = frozenset({((1, 1), frozenset({2, 3})), ((3, 2), frozenset({2})), ((2, 0), EMPTY)})

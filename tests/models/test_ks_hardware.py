@@ -22,7 +22,7 @@ import pytest
 from precede.models import Message, Step
 from precede.models.ks import KS, KSState
 from precede.models.ks_hardware import KSHardware
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 LOG = {(4, 5): frozenset({1, 2, 3}), (4, 6): frozenset({1}), (4, 7): frozenset({2, 5})}
 SENT = Message(1, 1, frozenset({2, 3}))

@@ -30,8 +30,8 @@ from precede.models import Message, Packet, Step
 from precede.models.ks import Entries, KSState
 from precede.models.ks_arrival import ArrivalState, Copy
 from precede.models.ks_lookahead import KSLookahead
-from reference_explorer import explored
-from scripted_run import receive, run_script, send
+from tests.common.oracles.reference_explorer import explored
+from tests.common.support.scripted_run import receive, run_script, send
 
 LOG: Entries = {(4, 1): frozenset({3, 5}), (4, 2): frozenset({5})}
 O_M: Entries = {(4, 1): frozenset({3}), (4, 3): frozenset({1}), (5, 1): frozenset({1, 2})}

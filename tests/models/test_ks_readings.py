@@ -21,7 +21,7 @@ from functools import cache
 import pytest
 
 from precede.models.ks import KS
-from reference_explorer import StateGraph, explored
+from tests.common.oracles.reference_explorer import StateGraph, explored
 
 CHANNELS = ("unordered", "fifo")
 CAUSAL_ORDER_COUNTS = (8757, 17634)

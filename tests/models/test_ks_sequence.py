@@ -18,7 +18,7 @@ import pytest
 
 from precede.models import Message, Step
 from precede.models.ks_sequence import KSSequence
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 
 def as_step_list(steps: Step | Iterable[Step] | None) -> list[Step]:

@@ -24,7 +24,7 @@ import pytest
 
 from precede.models import Message, Packet, Signal, Step, Steps
 from precede.models.mattern_fuenfrocken import ACKNOWLEDGE, RELEASE, MatternFuenfrocken, MFState
-from reference_explorer import ReferenceState, StateGraph, Transit, explored
+from tests.common.oracles.reference_explorer import ReferenceState, StateGraph, Transit, explored
 
 TO_2, TO_3 = Message(1, 1, frozenset({2})), Message(1, 2, frozenset({3}))
 BOTH = Message(1, 1, frozenset({2, 3}))

@@ -27,7 +27,7 @@ import pytest
 
 from precede.models import Message, Packet, Sets, Signal, Step
 from precede.models.mostefaoui_raynal import MostefaouiRaynal, MRState, Phases
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 A, B, C, ALL = frozenset({1, 2}), frozenset({1, 3}), frozenset({2, 3}), frozenset({1, 2, 3})
 PAIRS: Sets = (A, B, C)

@@ -25,7 +25,7 @@ from precede.checker.core.bounds import Bounds
 from precede.models import Message, Packet, Signal, Step
 from precede.models.psync import Psync, PsyncState
 from precede.models.psync_requests import PsyncRequests, PsyncRequestsState
-from reference_explorer import ReferenceExplorer, StateGraph, explored
+from tests.common.oracles.reference_explorer import ReferenceExplorer, StateGraph, explored
 
 NONE = frozenset[Message]()
 M1, M2, M3 = (Message(p, 1, frozenset({1, 2, 3}) - {p}) for p in (1, 2, 3))

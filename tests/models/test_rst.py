@@ -21,7 +21,7 @@ import pytest
 from precede.models import Message, Packet, Step
 from precede.models.prs import PRS
 from precede.models.rst import RST, RSTState
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 ZERO = ((0, 0, 0), (0, 0, 0), (0, 0, 0))
 

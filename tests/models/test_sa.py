@@ -31,7 +31,7 @@ from precede.checker.search.explicit import explore
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, Step
 from precede.models.sa import SA, SAState
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 M = (
     (0, 2, 1),

@@ -24,7 +24,7 @@ from precede.checker.core.bounds import Bounds
 from precede.models import Message, Model, Packet, Signal, Step, Steps
 from precede.models.sa import SA, SAState
 from precede.models.sa_matrix import Matrix, Vector, entries
-from reference_explorer import ReferenceExplorer, ReferenceState, StateGraph, Transit, explored
+from tests.common.oracles.reference_explorer import ReferenceExplorer, ReferenceState, StateGraph, Transit, explored
 
 
 def as_step_list(steps: Steps) -> list[Step]:

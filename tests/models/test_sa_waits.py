@@ -22,16 +22,16 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.paper_properties.sa import carried_column
 from precede.checker.core.properties import select_properties
 from precede.checker.core.scenario import load_scenario, scripted_bounds
 from precede.checker.core.semantics.local_steps import is_deliverable
+from precede.checker.paper_properties.sa import carried_column
 from precede.checker.search.explicit import explore
 from precede.models import Packet, Signal
 from precede.models.sa import SA
 from precede.models.sa_witness import SAWitness
-from reference_explorer import ReferenceState, Transit, explored
-from scripted_run import receive, run_script, send
+from tests.common.oracles.reference_explorer import ReferenceState, Transit, explored
+from tests.common.support.scripted_run import receive, run_script, send
 
 
 def chain_lengths(state: ReferenceState) -> Iterator[int]:

@@ -28,7 +28,7 @@ from precede.models import Packet, Signal
 from precede.models.sa import SA
 from precede.models.sa_matrix import Matrix, Vector
 from precede.models.sa_witness import SAWitness
-from reference_explorer import StateGraph, Transit, explored
+from tests.common.oracles.reference_explorer import StateGraph, Transit, explored
 
 
 def in_transit(found: StateGraph) -> set[Packet | Signal]:

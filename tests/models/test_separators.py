@@ -25,7 +25,7 @@ from precede.models import Message, Packet, Sets, Step
 from precede.models.ks import KS
 from precede.models.rst import RST
 from precede.models.separators import Separators, ZonedControl, routes
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 ZERO = ((0, 0), (0, 0))
 

@@ -21,8 +21,8 @@ import pytest
 
 from precede.models import Message, Packet, Signal, Step, Steps
 from precede.models.serialised_broadcast import NONE, Attached, SerialisedBroadcast, SerialisedBroadcastState
-from reference_explorer import explored
-from starvation import starving_states
+from tests.common.fixtures.starvation import starving_states
+from tests.common.oracles.reference_explorer import explored
 
 EMPTY = frozenset[Packet]()
 HOLDER = SerialisedBroadcastState(1, 4, (3, 4, 0), (2, 4), EMPTY)

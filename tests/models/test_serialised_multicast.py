@@ -23,8 +23,8 @@ import pytest
 
 from precede.models import Message, Packet, Signal, Step
 from precede.models.serialised_multicast import NONE, SerialisedMulticast, SerialisedMulticastState
-from reference_explorer import explored
-from starvation import starving_states
+from tests.common.fixtures.starvation import starving_states
+from tests.common.oracles.reference_explorer import explored
 
 EMPTY = frozenset[Packet]()
 LAST = ((3, 1), (3, 2), (1, 1), (1, 1))

@@ -18,7 +18,7 @@ import pytest
 
 from precede.models import Message, Packet, Signal, Step, Steps
 from precede.models.synchronous import Synchronous, SynchronousState
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 
 def test_a_send_waits_for_the_acknowledgement_of_the_last_delivery() -> None:

@@ -26,7 +26,7 @@ from precede.models.prs import PRS
 from precede.models.rst import RST
 from precede.models.ses import SES
 from precede.models.unicasts import InterleavedUnicasts, Unicasts, UnicastsState
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 TO_BOTH = Message(1, 1, frozenset({2, 3}))
 

@@ -25,8 +25,8 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import LabelCount
 from precede.checker.search.explicit import explore
-from reference_explorer import ReferenceExplorer
-from slow_cases import sweep_except
+from tests.common.oracles.reference_explorer import ReferenceExplorer
+from tests.common.support.slow_cases import sweep_except
 
 DEFAULT_BOUNDS = Bounds(processes=3, sends=3)
 Shortest = dict[str, int]

@@ -24,7 +24,7 @@ from precede.models import Message, Model
 from precede.models.rst import RST
 from precede.models.ses import SES
 from precede.models.witnessed import newest_of_first, newest_up_to, witnessed
-from reference_explorer import explored
+from tests.common.oracles.reference_explorer import explored
 
 
 @pytest.mark.sweep

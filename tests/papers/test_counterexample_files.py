@@ -25,7 +25,7 @@ from precede.checker.papers.rules import NEGATIVE_OUTCOMES
 from precede.checker.prover.refutations import replays_violation
 from precede.checker.search.directed.scenario_export import format_scenario
 from precede.checker.search.dispatch import model_check
-from registry_sessions import session_of
+from tests.common.support.registry_sessions import session_of
 
 REFUTED = {row.id: row for row in load_registry() if row.verdict == "refuted"}
 IDS = sorted(file.stem for file in FOLDER.glob("*.json"))

@@ -16,7 +16,7 @@ from precede.checker.cli.evidence import build_task
 from precede.checker.papers.loader import parse_rows
 from precede.checker.papers.rows import EVIDENCE_COMMANDS
 from precede.checker.support.errors import ConfigurationError
-from registry_sessions import session_of
+from tests.common.support.registry_sessions import session_of
 
 BOUND_TEXT = "3 processes with at most {} multicasts, unordered channels, no self-addressed messages"
 RUNS = {

@@ -10,9 +10,17 @@ import random
 import pytest
 
 import precede
-from browser import click_button, console_messages, current_step, find, overflows, phone_screen, text
 from precede.checker.cli import run as run_command
 from precede.checker.papers.example_runs import FOLDER, load_examples
+from tests.common.support.browser import (
+    click_button,
+    console_messages,
+    current_step,
+    find,
+    overflows,
+    phone_screen,
+    text,
+)
 
 EXAMPLES = {example.name: example for example in load_examples()}
 

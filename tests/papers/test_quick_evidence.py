@@ -14,7 +14,7 @@ import pytest
 
 from precede.checker.papers import load_registry
 from precede.checker.papers.tasks import TaskContext
-from registry_sessions import session_of
+from tests.common.support.registry_sessions import session_of
 
 FAMILIES = ("C-KS", "C-J", "C-GK", "C-SA", "C-B", "KS", "J", "GK", "SA", "X")
 

@@ -16,7 +16,7 @@ from precede.checker.cli import run
 from precede.checker.papers import engine_tasks
 from precede.checker.papers.loader import parse_rows
 from precede.checker.support.errors import ConfigurationError
-from registry_sessions import session_of
+from tests.common.support.registry_sessions import session_of
 
 
 def make_rows(*evidence, verdict="refuted", id="KS-2a"):

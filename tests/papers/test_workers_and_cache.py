@@ -21,7 +21,7 @@ from precede.checker.papers.result_cache import ResultCache
 from precede.checker.papers.tasks import Outcome, TaskResult, fast_java_startup
 from precede.checker.papers.workers import Job, WorkerPool
 from precede.checker.support.errors import ModelError
-from registry_sessions import session_of
+from tests.common.support.registry_sessions import session_of
 
 PARENT_PID = os.getpid()
 

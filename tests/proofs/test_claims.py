@@ -27,7 +27,7 @@ from precede.proofs.framework.conditions import SEEDS, Condition, ConditionResul
 from precede.proofs.framework.pasts import MESSAGE_AXIOMS, some_pasts
 from precede.proofs.framework.prover import Prover
 from precede.proofs.framework.theorem import Refutation, Theorem
-from slow_cases import sweep_except
+from tests.common.support.slow_cases import sweep_except
 
 REFUTED = {claim.id for claim in THEOREMS if claim.refutation}
 REFUTED_BY_RUN = [claim.id for claim in THEOREMS if claim.refutation and claim.refutation.check]

@@ -17,11 +17,11 @@ from __future__ import annotations
 
 import pytest
 
-from past_relations import numbers
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.baselines import bss
-from step_conformance import StepMapping, all_moves, first_difference, initial_run, random_moves
+from tests.common.oracles.past_relations import numbers
+from tests.common.oracles.step_conformance import StepMapping, all_moves, first_difference, initial_run, random_moves
 
 MAPPING = StepMapping(
     "bss", bss.some_state(), bss.snd, bss.rcv,

@@ -18,12 +18,19 @@ from __future__ import annotations
 
 import pytest
 
-from past_relations import nth
 from precede.checker.core.bounds import Bounds
 from precede.models.bss_groups import groups_of
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.baselines import bss_groups
-from step_conformance import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
+from tests.common.oracles.past_relations import nth
+from tests.common.oracles.step_conformance import (
+    SMALL_BOUNDS,
+    StepMapping,
+    all_moves,
+    first_difference,
+    initial_run,
+    random_moves,
+)
 
 
 def group_relations(history):

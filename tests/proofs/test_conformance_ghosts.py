@@ -8,19 +8,25 @@ expects that ghost to be the first difference.
 from __future__ import annotations
 
 import pytest
-from test_conformance_bss import MAPPING as BSS
-from test_conformance_bss_groups import MAPPING as BSS_GROUPS
-from test_conformance_gk import MAPPING as GK
-from test_conformance_jang import MAPPING as JANG
-from test_conformance_kimkim import MAPPING as KIMKIM
-from test_conformance_ks import MAPPING as KS
-from test_conformance_ks_hardware import MAPPING as KS_HARDWARE
-from test_conformance_prs import MAPPING as PRS
-from test_conformance_rst import MAPPING as RST
-from test_conformance_ses import MAPPING as SES
 
 from precede.checker.core.bounds import Bounds
-from step_conformance import first_difference, ghost_updates, initial_run, random_moves, without_ghost_update
+from tests.common.oracles.step_conformance import (
+    first_difference,
+    ghost_updates,
+    initial_run,
+    random_moves,
+    without_ghost_update,
+)
+from tests.proofs.test_conformance_bss import MAPPING as BSS
+from tests.proofs.test_conformance_bss_groups import MAPPING as BSS_GROUPS
+from tests.proofs.test_conformance_gk import MAPPING as GK
+from tests.proofs.test_conformance_jang import MAPPING as JANG
+from tests.proofs.test_conformance_kimkim import MAPPING as KIMKIM
+from tests.proofs.test_conformance_ks import MAPPING as KS
+from tests.proofs.test_conformance_ks_hardware import MAPPING as KS_HARDWARE
+from tests.proofs.test_conformance_prs import MAPPING as PRS
+from tests.proofs.test_conformance_rst import MAPPING as RST
+from tests.proofs.test_conformance_ses import MAPPING as SES
 
 MAPPINGS = {mapping.model: mapping for mapping in (KS, KS_HARDWARE, JANG, RST, PRS, SES, BSS, BSS_GROUPS, KIMKIM, GK)}
 BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(

@@ -21,14 +21,14 @@ from __future__ import annotations
 import pytest
 import z3
 
-from past_relations import equals_if_defined, history_of, known
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.symbols import Process
 from precede.proofs.papers.gk import gk
 from precede.proofs.papers.gk.semantic_pasts import Event
-from semantic_relations import Events, send_events, send_of
-from step_conformance import StepMapping, all_moves, first_difference, initial_run, random_moves
+from tests.common.oracles.past_relations import equals_if_defined, history_of, known
+from tests.common.oracles.semantic_relations import Events, send_events, send_of
+from tests.common.oracles.step_conformance import StepMapping, all_moves, first_difference, initial_run, random_moves
 
 delivery = z3.Function("delivery", Process, Event)
 """The next event of a process."""

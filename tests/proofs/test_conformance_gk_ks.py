@@ -22,7 +22,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.gk import gk_ks
-from step_conformance import StepMapping, first_difference, initial_run, random_moves
+from tests.common.oracles.step_conformance import StepMapping, first_difference, initial_run, random_moves
 
 
 def log_relations(name, field):

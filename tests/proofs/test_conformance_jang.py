@@ -21,7 +21,14 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.jang import jang
-from step_conformance import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
+from tests.common.oracles.step_conformance import (
+    SMALL_BOUNDS,
+    StepMapping,
+    all_moves,
+    first_difference,
+    initial_run,
+    random_moves,
+)
 
 
 def has_tuple(CI, m):

@@ -16,11 +16,11 @@ from __future__ import annotations
 
 import pytest
 
-from past_relations import NONE, known, leaves, numbers
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.baselines import kimkim
-from step_conformance import StepMapping, all_moves, first_difference, initial_run, random_moves
+from tests.common.oracles.past_relations import NONE, known, leaves, numbers
+from tests.common.oracles.step_conformance import StepMapping, all_moves, first_difference, initial_run, random_moves
 
 
 def top(history, past, m):

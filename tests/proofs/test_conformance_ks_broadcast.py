@@ -19,7 +19,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.ks import ks_broadcast
-from run_conformance import RunMapping, first_difference, with_direct_actions
+from tests.common.oracles.run_conformance import RunMapping, first_difference, with_direct_actions
 
 MAPPING = with_direct_actions(
     RunMapping(

@@ -24,7 +24,7 @@ from precede.models.ks import KS
 from precede.proofs.framework.steps import Steps
 from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.ks import ks_differences, ks_sequence
-from run_conformance import RunMapping, first_difference
+from tests.common.oracles.run_conformance import RunMapping, first_difference
 
 PROCESS_AND_MESSAGE = (Process, Message)
 

@@ -19,12 +19,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from test_conformance_ks import MAPPING as KS
 
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.ks import ks, ks_hardware
-from step_conformance import SMALL_BOUNDS, all_moves, first_difference, initial_run, random_moves
+from tests.common.oracles.step_conformance import SMALL_BOUNDS, all_moves, first_difference, initial_run, random_moves
+from tests.proofs.test_conformance_ks import MAPPING as KS
 
 MAPPING = replace(KS, model="ks-hardware", send=ks_hardware.snd, receive=ks_hardware.rcv)
 REDUNDANT_STEPS = ("SND(2) keep", "SND(2) purge")

@@ -25,7 +25,7 @@ from precede.models import Packet, Signal
 from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.sender_side import isolated_buffers, permits
-from run_conformance import RunMapping, first_difference
+from tests.common.oracles.run_conformance import RunMapping, first_difference
 
 
 def step_actions(f, taken):

@@ -22,7 +22,7 @@ from precede.checker.core.bounds import Bounds
 from precede.models.psync import view
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.baselines import psync
-from run_conformance import RunMapping, first_difference, with_direct_actions
+from tests.common.oracles.run_conformance import RunMapping, first_difference, with_direct_actions
 
 
 def ids(messages):

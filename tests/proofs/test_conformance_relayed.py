@@ -24,7 +24,7 @@ from precede.checker.core.result import SendEvent
 from precede.proofs.framework.steps import Steps
 from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.ks import centralised, hierarchical
-from run_conformance import RunMapping, first_difference, receivable
+from tests.common.oracles.run_conformance import RunMapping, first_difference, receivable
 
 PROCESS_AND_MESSAGE = (Process, Message)
 REPRESENTATIVE = {1: 1, 2: 1, 3: 3, 4: 3}

@@ -18,11 +18,18 @@ from __future__ import annotations
 
 import pytest
 
-from past_relations import indices
 from precede.checker.core.bounds import Bounds
 from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.baselines import rst
-from step_conformance import SMALL_BOUNDS, StepMapping, all_moves, first_difference, initial_run, random_moves
+from tests.common.oracles.past_relations import indices
+from tests.common.oracles.step_conformance import (
+    SMALL_BOUNDS,
+    StepMapping,
+    all_moves,
+    first_difference,
+    initial_run,
+    random_moves,
+)
 
 MAPPING = StepMapping(
     "rst", rst.some_state(), rst.snd, rst.rcv,

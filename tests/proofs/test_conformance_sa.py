@@ -24,15 +24,22 @@ from typing import Any
 import pytest
 import z3
 
-from formulas_in_python import State, argument_constants, compile_formula, drop_conjuncts, functions_of, get_field
-from past_relations import NONE, Id, elements, known, nth
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.models import Signal
 from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.sa import sa
-from step_conformance import all_moves, initial_run, random_moves
+from tests.common.oracles.formulas_in_python import (
+    State,
+    argument_constants,
+    compile_formula,
+    drop_conjuncts,
+    functions_of,
+    get_field,
+)
+from tests.common.oracles.past_relations import NONE, Id, elements, known, nth
+from tests.common.oracles.step_conformance import all_moves, initial_run, random_moves
 
 i, e = z3.Consts("i e", Process)
 x = z3.Const("x", Message)

@@ -25,7 +25,7 @@ from precede.models import Signal
 from precede.proofs.framework.steps import Steps
 from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.ks import acknowledged, synchronous
-from run_conformance import RunMapping, first_difference, receivable
+from tests.common.oracles.run_conformance import RunMapping, first_difference, receivable
 
 PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
 

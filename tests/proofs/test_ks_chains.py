@@ -38,8 +38,8 @@ from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.ks import ks_chains
 from precede.proofs.papers.ks import ks_short_chains as short
 from precede.proofs.papers.ks.ks_chains import AFTER_LINK, is_truthful
-from schedules import calls_of
-from step_conformance import (
+from tests.common.fixtures.schedules import calls_of
+from tests.common.oracles.step_conformance import (
     SMALL_BOUNDS,
     StepMapping,
     all_moves,

@@ -16,14 +16,14 @@ from __future__ import annotations
 
 import pytest
 
-from broken_conditions import check_mutant, is_mutant_refuted, is_omission_refuted
-from finite_counterexamples import ATTEMPTS, has_counterexample
-from mutated_modules import FILES, mutant_from_edit, mutants
 from precede.proofs.catalog import MODULES, THEOREMS
 from precede.proofs.framework.conditions import decide
 from precede.proofs.framework.steps import Steps
-from proof_mutations import BROKEN, EQUIVALENT, SURVEYED
-from slow_cases import sweep_except
+from tests.common.fixtures.proof_mutations import BROKEN, EQUIVALENT, SURVEYED
+from tests.common.support.broken_conditions import check_mutant, is_mutant_refuted, is_omission_refuted
+from tests.common.support.finite_counterexamples import ATTEMPTS, has_counterexample
+from tests.common.support.mutated_modules import FILES, mutant_from_edit, mutants
+from tests.common.support.slow_cases import sweep_except
 
 OMISSIONS = [
     (claim.id, label)

@@ -18,7 +18,6 @@ import time
 import pytest
 import z3
 
-from pigeonhole import pigeonhole
 from precede.checker.cli import run
 from precede.checker.core import stuck_calls
 from precede.checker.core.bounds import Bounds
@@ -33,6 +32,7 @@ from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_mod
 from precede.proofs.framework.theorem import Theorem
 from precede.proofs.minimality import minimal_facts
 from precede.proofs.minimality.minimal_cut import Cut, SentMessage
+from tests.common.fixtures.pigeonhole import pigeonhole
 
 SOLVERS = {"solver": z3.Solver, "finite domains": lambda: z3.SolverFor("QF_FD"), "optimiser": z3.Optimize}
 HARD_CONDITION = Condition("pigeons", tuple(pigeonhole()), z3.BoolVal(False))

@@ -16,7 +16,6 @@ import random
 
 import pytest
 
-from broken_conditions import is_omission_refuted
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
@@ -34,6 +33,7 @@ from precede.proofs.papers.ks import (
     ks_serialised_multicast,
     synchronous,
 )
+from tests.common.support.broken_conditions import is_omission_refuted
 
 FILES = (
     psync, ks_broadcast, ks_serialised_broadcast, ks_serialised_multicast, synchronous, acknowledged, centralised,

@@ -6,13 +6,9 @@ supplies; here the prover must find every invariant itself.
 
 import pytest
 
-import provable_counters
-import provable_groups
-import provable_habits
-import provable_logs
-import provable_sets
 from precede import prove
 from precede.models import Model
+from tests.common.fixtures import provable_counters, provable_groups, provable_habits, provable_logs, provable_sets
 
 VARIANTS = {
     name: form

@@ -11,8 +11,8 @@ import pytest
 from precede import prove
 from precede.checker.prover.symexec.delta_encoding import add_decoded_values
 from precede.checker.prover.symexec.protocol import translate_protocol
-from provable_groups import GroupsAll
-from provable_habits import ChangedOnly, Rebuilt
+from tests.common.fixtures.provable_groups import GroupsAll
+from tests.common.fixtures.provable_habits import ChangedOnly, Rebuilt
 
 
 class ForgetsAtSend(Rebuilt):

@@ -11,7 +11,7 @@ from precede.checker.prover.invariants.base.event_clocks import counts_events
 from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.models import Model, Step
 from precede.models.ses import SES
-from provable_counters import copies
+from tests.common.fixtures.provable_counters import copies
 
 
 class Stamps(Model):

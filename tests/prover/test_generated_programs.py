@@ -12,9 +12,9 @@ from random import Random
 import pytest
 from hypothesis import HealthCheck, Phase, given, note, seed, settings
 
-from cpython_comparison import compare_function, compare_model
 from precede.checker.prover.symexec.values import Unsupported
-from python_programs import PRELUDE, buffer_models, function_source, functions
+from tests.common.fixtures.python_programs import PRELUDE, buffer_models, function_source, functions
+from tests.common.oracles.cpython_comparison import compare_function, compare_model
 
 GENERATORS = {
     "functions": (functions().map(function_source), compare_function),

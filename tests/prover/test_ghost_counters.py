@@ -10,7 +10,6 @@ from itertools import product
 
 import pytest
 
-import provable_signals as signals
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants.ghost_counters import axioms
 from precede.checker.prover.invariants.ghost_counters.conditions import GhostCondition, GhostConditions
@@ -20,6 +19,7 @@ from precede.checker.prover.invariants.network.sampling import bind_queue_heads,
 from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.symexec.algorithm import DEST, NUMBER
 from precede.checker.prover.symexec.prompt_protocol import translate_prompt
+from tests.common.fixtures import provable_signals as signals
 
 NOW, THEN, LATER = map(axioms.counter_symbols, ("now", "then", "later"))
 USED = frozenset({*NOW, axioms.PACKET_PAST, axioms.TAKEN})

@@ -35,8 +35,8 @@ from precede.checker.support.errors import ModelError
 from precede.models import Step
 from precede.models.bss import BSS
 from precede.models.ks import KS
-from provable_loops import Walrus
-from slow_cases import sweep_except
+from tests.common.fixtures.provable_loops import Walrus
+from tests.common.support.slow_cases import sweep_except
 
 CASES = Path(__file__).parent.parent / "cases" / "prove"
 PROVED = [

@@ -8,9 +8,7 @@ import inspect
 from collections import Counter, defaultdict
 
 import pytest
-from test_model_mutants import is_implied, mutants, source_of, with_bounded_loops
 
-import provable_loops
 from precede import check, prove
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants.network.conditions import NetworkConditions
@@ -18,6 +16,8 @@ from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.support.errors import ModelError
 from precede.models.catalog import CATALOG
+from tests.common.fixtures import provable_loops
+from tests.prover.test_model_mutants import is_implied, mutants, source_of, with_bounded_loops
 
 RARE_BUGS = {
     "isolated-buffers": [

@@ -9,10 +9,6 @@ from random import Random
 
 import pytest
 
-import holdback_queue
-import provable_mutable
-from cpython_comparison import compare_function, load
-from mutating_programs import mutating_source, random_body
 from precede import prove
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
@@ -22,6 +18,9 @@ from precede.checker.prover.symexec.buffer_loops import OTHER_ENTRIES_STAY, tran
 from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.prover.tla_codegen.modules import generate_module
 from precede.checker.tlc.state_mappings import map_value
+from tests.common.fixtures import holdback_queue, provable_mutable
+from tests.common.fixtures.mutating_programs import mutating_source, random_body
+from tests.common.oracles.cpython_comparison import compare_function, load
 
 NATURAL = {
     path.stem: (f"{path}:M", "unicast" if "wait" in path.stem else "broadcast")

@@ -8,8 +8,6 @@ from itertools import product
 
 import pytest
 
-import provable_loops
-import provable_protocols
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants.base.axioms import CLOCK, COUNT_TO
 from precede.checker.prover.invariants.network import axioms
@@ -20,6 +18,7 @@ from precede.checker.prover.symexec.algorithm import DEST, NUMBER, SENDER
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.protocol import translate_protocol
 from precede.models import Signal
+from tests.common.fixtures import provable_loops, provable_protocols
 
 
 class DuplicateSignals(provable_protocols.Numbers):

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-import provable
 from precede.checker.cli import run
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import axioms, houdini
 from precede.checker.prover.smt import terms
 from precede.checker.support import formats
+from tests.common.fixtures import provable
 
 FILE = provable.__file__
 sweep = pytest.mark.sweep

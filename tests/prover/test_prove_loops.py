@@ -9,8 +9,6 @@ import inspect
 
 import pytest
 
-import provable_loops as loops
-import provable_protocols
 from precede import prove
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants import theorem
@@ -21,6 +19,8 @@ from precede.checker.prover.smt import terms
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.values import Unsupported
 from precede.models import Step
+from tests.common.fixtures import provable_loops as loops
+from tests.common.fixtures import provable_protocols
 
 sweep = pytest.mark.sweep
 LOOP_STYLES = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]

@@ -6,13 +6,13 @@ interpretation of an ambiguous step of a paper. The verdict "open" means neither
 
 import pytest
 
-import provable_protocols as protocols
 from precede import prove
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.network import axioms
 from precede.checker.prover.smt import terms
 from precede.checker.prover.symexec import item_order
 from precede.checker.support.errors import UsageError
+from tests.common.fixtures import provable_protocols as protocols
 
 sweep = pytest.mark.sweep
 

@@ -8,7 +8,6 @@ must be "open": neither proved nor refuted.
 
 import pytest
 
-import provable_signals as signals
 from precede import prove
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants import theorem
@@ -22,6 +21,7 @@ from precede.models import Signal, Step
 from precede.models.sa import SA
 from precede.models.serialised_broadcast import SerialisedBroadcast
 from precede.models.serialised_multicast import SerialisedMulticast
+from tests.common.fixtures import provable_signals as signals
 
 sweep = pytest.mark.sweep
 
@@ -158,7 +158,7 @@ def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, pro
 
 RECURSION = """
 from precede.models import Signal
-from provable_signals import Flushing, put
+from tests.common.fixtures.provable_signals import Flushing, put
 
 class Mine(Flushing):
     def flushed(self, state):

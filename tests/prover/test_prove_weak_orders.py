@@ -8,7 +8,6 @@ verdict "open" means neither proved nor refuted.
 
 import pytest
 
-import provable_semantic as own
 from precede import prove
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants import theorem
@@ -19,6 +18,7 @@ from precede.checker.prover.invariants.weak_order.sampling import sample_weak
 from precede.checker.prover.smt import terms
 from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.checker.support.errors import ModelError, UsageError
+from tests.common.fixtures import provable_semantic as own
 
 sweep = pytest.mark.sweep
 LEMMA_8 = ["C-KS-L8", "Delivery", "NoNeedlessDelay"]

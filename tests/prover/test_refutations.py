@@ -24,7 +24,7 @@ from precede.checker.prover.refutations import (
     replays_violation,
 )
 from precede.proofs.catalog import THEOREMS
-from slow_cases import sweep_except
+from tests.common.support.slow_cases import sweep_except
 
 REFUTED = {claim.id: claim for claim in THEOREMS if claim.refutation and claim.refutation.check}
 FOUND_BY_SEARCH = "C-KS-V2 KS-23senda KS-23ownb KS-23three GK-5b SA-3a C-KS-SC-KS-26a C-KS-SC-MF-1b"

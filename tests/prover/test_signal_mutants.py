@@ -7,7 +7,6 @@ Z3 must not prove that property from the invariant of the original model.
 from collections import Counter
 
 import pytest
-from test_model_mutants import is_implied, mutants, source_of, with_bounded_loops, write_mutant
 
 from precede import check, prove
 from precede.checker.core.problem import build_problem
@@ -15,6 +14,7 @@ from precede.checker.prover.invariants.ghost_counters.conditions import GhostCon
 from precede.checker.prover.symexec.prompt_protocol import translate_prompt
 from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.support.errors import ModelError
+from tests.prover.test_model_mutants import is_implied, mutants, source_of, with_bounded_loops, write_mutant
 
 
 @pytest.mark.sweep

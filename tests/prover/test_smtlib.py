@@ -8,11 +8,11 @@ import json
 import pytest
 import z3
 
-from cvc5_check import check, solve
 from precede import prove
 from precede.checker.cli import run
 from precede.checker.prover.smtlib import Query, claim_queries, export_claims, write_queries
 from precede.proofs.framework.conditions import Condition
+from tests.common.oracles.cvc5_check import check, solve
 
 
 def cvc5_results(folder):

@@ -9,9 +9,7 @@ import sys
 from typing import NamedTuple
 
 import pytest
-from test_event_clocks import Stamps
 
-from mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base.conditions import DirectConditions
@@ -36,7 +34,9 @@ from precede.checker.prover.symexec.delta_encoding import add_decoded_values
 from precede.checker.prover.symexec.prompt_protocol import translate_prompt
 from precede.checker.prover.symexec.protocol import translate_protocol
 from precede.models.catalog import CATALOG
-from provable_loops import Walrus
+from tests.common.fixtures.provable_loops import Walrus
+from tests.common.support.mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on
+from tests.prover.test_event_clocks import Stamps
 
 
 class Case(NamedTuple):

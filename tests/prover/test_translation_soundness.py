@@ -13,7 +13,6 @@ from random import Random
 
 import pytest
 
-from cpython_comparison import compare_function, compare_model, load
 from precede.checker.core.loading import load_model
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants.base.user_properties import translate_property
@@ -24,7 +23,8 @@ from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.interpreter import Interpreter
 from precede.checker.prover.symexec.values import Unsupported
 from precede.models import Message
-from python_programs import LOOPS, MODEL, PRELUDE, function_source
+from tests.common.fixtures.python_programs import LOOPS, MODEL, PRELUDE, function_source
+from tests.common.oracles.cpython_comparison import compare_function, compare_model, load
 
 CASES = Path(__file__).parent.parent / "cases" / "prove"
 WRONG_MODELS = {

@@ -10,7 +10,6 @@ from collections import Counter
 from functools import cache
 
 import pytest
-import test_model_mutants as changes
 
 from precede import check
 from precede.checker.core.problem import build_problem
@@ -22,6 +21,7 @@ from precede.checker.prover.invariants.weak_order.conditions import WeakConditio
 from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.support.errors import ModelError
+from tests.prover import test_model_mutants as changes
 
 pytestmark = pytest.mark.sweep
 CHECKED_PROPERTIES = {

@@ -17,15 +17,16 @@ from types import SimpleNamespace
 
 import pytest
 
-import toy_replicas
 from precede import check
+from precede.checker import programs
 from precede.checker.cli import run
-from precede.checker.core import limits, programs
+from precede.checker.core import limits
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.search import deepening, dispatch, estimate
 from precede.checker.support import clock
 from precede.checker.support.errors import UsageError
 from precede.models.rst import RST
+from tests.common.fixtures import toy_replicas
 
 NODE = [sys.executable, Path(programs.__file__).parent / "examples" / "node.py"]
 ALL_HOLD = {"CausalOrder": "holds", "Delivery": "holds", "NoNeedlessDelay": "holds"}

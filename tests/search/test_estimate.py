@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
+from precede.checker import programs
 from precede.checker.cli import run
-from precede.checker.core import programs
 from precede.checker.core.problem import build_problem
 from precede.checker.search import estimate
 from precede.checker.search.estimate import NO_ESTIMATE, Estimate, Forecast, extrapolate_count, format_estimate

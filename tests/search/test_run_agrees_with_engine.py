@@ -12,13 +12,13 @@ from __future__ import annotations
 
 import pytest
 
-import toy_models as toys
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.search.explicit import explore
-from schedules import SCENARIO_FILES, calls_of, count_by_replay, start_scenario
+from tests.common.fixtures import toy_models as toys
+from tests.common.fixtures.schedules import SCENARIO_FILES, calls_of, count_by_replay, start_scenario
 
 
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])

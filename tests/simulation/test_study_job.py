@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-import shared_spark
 from precede.checker.simulation import job
 from precede.checker.simulation.job import run_points
 from precede.checker.simulation.points import Point, point_from_dict, run_point, with_seeds
@@ -24,6 +23,7 @@ from precede.checker.simulation.tables import RESULTS, finished_keys, points_fol
 from precede.checker.simulation.workload import Workload
 from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import EnvironmentProblem
+from tests.common.support import shared_spark
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession

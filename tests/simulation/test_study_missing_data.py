@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from test_study_claims import paper_rows
 
 from precede.checker.cli import run
 from precede.checker.simulation import job, study_plots
@@ -26,6 +25,7 @@ from precede.checker.simulation.statistics import ResultRows
 from precede.checker.simulation.studies import StudySettings
 from precede.checker.simulation.study_folder import load_rows, load_settings, open_study
 from precede.checker.simulation.tables import points_folder, read_points, write_point
+from tests.simulation.test_study_claims import paper_rows
 
 STORED = Path(__file__).parents[1] / "data" / "study"
 """Two points of a study, written by the version of commit 880c8fd (`tests/data/README.md`)."""

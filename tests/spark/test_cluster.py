@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from hdfs_servers import JARS, hdfs
 from precede.checker.audit import log_generator
 from precede.checker.simulation.points import run_point
 from precede.checker.simulation.study_folder import load_rows
 from precede.checker.spark.explore.folder import ExplorationFolder
 from precede.checker.spark.storage import StoragePath, atomic_write, list_entries, parse_storage_path
-from spark_clusters import LOOPBACK, cluster, run_precede
+from tests.common.support.hdfs_servers import JARS, hdfs
+from tests.common.support.spark_clusters import LOOPBACK, cluster, run_precede
 
 pytestmark = pytest.mark.sweep
 

@@ -18,7 +18,7 @@ from precede.checker.spark.duckdb_sql.expressions import INT, NeedsSpark, Term
 from precede.checker.spark.duckdb_sql.runner import DUCKDB_TYPES, query_with_duckdb
 from precede.checker.spark.duckdb_sql.selects import Relation, translate_query
 from precede.checker.spark.explore.queries import VIEWS
-from sql_queries import DUCKDB_QUERIES, summary
+from tests.common.fixtures.sql_queries import DUCKDB_QUERIES, summary
 
 KS_FOLDER = Path(__file__).parents[1] / "data" / "explorations" / "ks"
 SPARK_RESULTS = json.loads(KS_FOLDER.with_name("ks-answers.json").read_text())

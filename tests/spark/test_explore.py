@@ -32,8 +32,14 @@ from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.formats import EXPLORATION
 from precede.models import Model
 from precede.models.catalog import CATALOG
-from protocol_models import Acknowledged, Dependent, Relay, Token, Views
-from spark_comparison import assert_counterexamples_replay, calls_of, comparable_fields, in_memory, on_spark
+from tests.common.fixtures.protocol_models import Acknowledged, Dependent, Relay, Token, Views
+from tests.common.oracles.spark_comparison import (
+    assert_counterexamples_replay,
+    calls_of,
+    comparable_fields,
+    in_memory,
+    on_spark,
+)
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession

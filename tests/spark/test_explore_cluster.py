@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from precede.checker.spark.explore.folder import read_level_records
-from spark_clusters import can_shadow, cluster, run_precede, shadow_prefix
+from tests.common.support.spark_clusters import can_shadow, cluster, run_precede, shadow_prefix
 
 pytestmark = pytest.mark.sweep
 

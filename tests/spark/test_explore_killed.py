@@ -21,7 +21,7 @@ from precede.checker.spark.explore.exploration import explore_on_spark
 from precede.checker.spark.explore.folder import read_level_records
 from precede.checker.spark.explore.jobs import SPARK_SETTINGS
 from precede.checker.spark.session import spark_session
-from spark_comparison import comparable_fields
+from tests.common.oracles.spark_comparison import comparable_fields
 
 BOUNDS = Bounds(sends=2, dests="unicast")
 

@@ -28,7 +28,7 @@ from precede.checker.spark.explore.exploration import explore_on_spark
 from precede.checker.spark.explore.folder import read_level_records
 from precede.checker.spark.explore.queries import collect_table, first_rows, read_verified_levels, register_views
 from precede.checker.support.errors import EnvironmentProblem
-from spark_comparison import comparable_fields
+from tests.common.oracles.spark_comparison import comparable_fields
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession

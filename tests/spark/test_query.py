@@ -27,8 +27,8 @@ from precede.checker.spark.explore.queries import (
 )
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.models.catalog import CATALOG
-from spark_comparison import on_spark
-from sql_queries import DUCKDB_QUERIES, random_query, summary
+from tests.common.fixtures.sql_queries import DUCKDB_QUERIES, random_query, summary
+from tests.common.oracles.spark_comparison import on_spark
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession

@@ -14,8 +14,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.checker.support.errors import SpecificationError
 from precede.checker.tlc import compare_results, trace_to_schedule
-from slow_cases import sweep_except
-from tla_runs import calls_of, engine, needs_java, tlc
+from tests.common.support.slow_cases import sweep_except
+from tests.common.support.tla_runs import calls_of, engine, needs_java, tlc
 
 pytestmark = needs_java
 

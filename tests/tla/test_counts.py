@@ -9,7 +9,7 @@ from __future__ import annotations
 import pytest
 
 from precede.checker.core.bounds import Bounds
-from tla_runs import counts, engine, needs_java, tlc
+from tests.common.support.tla_runs import counts, engine, needs_java, tlc
 
 pytestmark = needs_java
 

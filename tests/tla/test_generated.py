@@ -9,13 +9,9 @@ import shutil
 
 import pytest
 
-import provable
-import provable_counters
-import provable_groups
-import provable_habits
-import provable_protocols
 from precede.checker.cli import run
 from precede.checker.core.tla_specs import SPEC_MODULES, read_module
+from tests.common.fixtures import provable, provable_counters, provable_groups, provable_habits, provable_protocols
 
 FILE = provable.__file__
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")

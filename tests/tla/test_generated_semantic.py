@@ -9,8 +9,8 @@ import shutil
 
 import pytest
 
-import provable_semantic
 from precede.checker.cli import run
+from tests.common.fixtures import provable_semantic
 
 
 def test_the_folder_has_the_modules_of_semantic_order(tmp_path):

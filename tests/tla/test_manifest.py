@@ -23,8 +23,8 @@ from precede.checker.search.explicit import explore, iter_full_states
 from precede.checker.tlc import compare_states, run_tlc
 from precede.checker.tlc.manifest import list_configurations, read_manifest
 from precede.checker.tlc.manifest_runs import run_entry
-from slow_cases import sweep_except
-from tla_runs import needs_java
+from tests.common.support.slow_cases import sweep_except
+from tests.common.support.tla_runs import needs_java
 
 FOLDER = Path(str(resources.files("precede.tla")))
 MANUAL = (Path(__file__).parents[2] / "docs" / "guides" / "tlc.md").read_text()

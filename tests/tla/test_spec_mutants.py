@@ -11,8 +11,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.search.explicit import iter_full_states
 from precede.checker.tlc import compare_states, run_tlc, runner
 from precede.checker.tlc.configuration import write_specification
-from slow_cases import sweep_except
-from tla_runs import calls_of, counts, engine, needs_java, tlc
+from tests.common.support.slow_cases import sweep_except
+from tests.common.support.tla_runs import calls_of, counts, engine, needs_java, tlc
 
 pytestmark = needs_java
 TWO_SENDS = Bounds(processes=3, sends=2)

@@ -8,10 +8,10 @@ from __future__ import annotations
 import json
 
 import pytest
-from test_spec_mutants import mutate_specification
 
 from precede.checker.cli import run
-from tla_runs import needs_java
+from tests.common.support.tla_runs import needs_java
+from tests.tla.test_spec_mutants import mutate_specification
 
 pytestmark = needs_java
 GUARD = "Ready(packet) == DeliveryCondition(SENT[packet.to], packet)"

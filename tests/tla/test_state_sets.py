@@ -11,7 +11,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.tla_specs import SPEC_MODULES
-from tla_runs import MODELS, counts, needs_java, properties_of, state_sets
+from tests.common.support.tla_runs import MODELS, counts, needs_java, properties_of, state_sets
 
 pytestmark = needs_java
 

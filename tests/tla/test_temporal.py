@@ -25,7 +25,7 @@ from precede.checker.tlc import (
     runner,
     trace_to_schedule,
 )
-from tla_runs import calls_of, needs_java
+from tests.common.support.tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
 

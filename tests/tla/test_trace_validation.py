@@ -23,9 +23,9 @@ from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.search.explicit import explore
 from precede.checker.tlc.trace_validation import validate_trace
 from precede.models.ks import KS
-from schedules import random_schedule
-from slow_cases import sweep_except
-from tla_runs import calls_of, needs_java
+from tests.common.fixtures.schedules import random_schedule
+from tests.common.support.slow_cases import sweep_except
+from tests.common.support.tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
 THREE_SENDS = Bounds(processes=3, sends=3)

@@ -25,8 +25,8 @@ from precede.checker.tlc.transitions import (
     iter_precede_transitions,
     iter_tlc_transitions,
 )
-from slow_cases import sweep_except
-from tla_runs import calls_of, needs_java
+from tests.common.support.slow_cases import sweep_except
+from tests.common.support.tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
 MAIN_MODELS = [("rst", ""), ("ks", ""), ("jang", ""), ("gk", ""), ("sa", "K=1")]

@@ -18,7 +18,7 @@ from precede.checker.support import formats
 from precede.checker.support.java import JAR_VARIABLE, select_jar
 from precede.checker.tlc.config_file import ConfigFile
 from precede.checker.tlc.workspace import Workspace
-from tla_runs import needs_java
+from tests.common.support.tla_runs import needs_java
 
 COUNTER = "CONSTANT N\nVARIABLE x\nInit == x = 0\nNext == x < N /\\ x' = x + 1\nSmall == x < 2\n"
 BASE = "CONSTANT N = 3 INIT Init NEXT Next\n"

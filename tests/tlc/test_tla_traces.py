@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from fake_tlc import STARTED, format_messages
 from precede import read_tla_trace
 from precede.checker.cli import run
 from precede.checker.output.interchange import export
@@ -18,6 +17,7 @@ from precede.checker.tlc.messages import find_messages
 from precede.checker.tlc.tla_trace import Action, Failure, MessageHints, TlaTrace, build_trace
 from precede.checker.tlc.trace_text import trace_lines
 from precede.checker.tlc.values import Symbol, parse_state, parse_variable
+from tests.common.support.fake_tlc import STARTED, format_messages
 
 QUESTION, ANSWER = (
     '[from |-> ann, to |-> carol, text |-> "question"]',

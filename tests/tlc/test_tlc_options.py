@@ -11,11 +11,11 @@ import os
 
 import pytest
 
-from fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem, ModelError, UsageError
 from precede.checker.tlc import Simulation, list_temporal_formulas, run_tlc
 from precede.checker.tlc.output import ActionCount
+from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
 
 BOUNDS = Bounds(processes=2, sends=1)
 REFINEMENT, LIVENESS = TEMPORAL = ("ImplementsCausalMulticast", "EveryMessageIsDelivered")

@@ -19,7 +19,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, VIOLATED, format_messages
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import (
     ConfigurationError,
@@ -34,6 +33,7 @@ from precede.checker.tlc import process, run_tlc
 from precede.checker.tlc.configuration import format_configuration
 from precede.checker.tlc.result import LIVENESS_FORMULA
 from precede.checker.tlc.runner import build_tlc_command
+from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, VIOLATED, format_messages
 
 BOUNDS = Bounds(processes=2, sends=1)
 READINGS = {"RST-1": "a", "RST-2": "a", "RST-3": "a"}

@@ -20,7 +20,7 @@ from precede.models import Model
 from precede.models.catalog import CATALOG
 from precede.models.wrapped import WRAPPERS, wrapped
 from ..bounds import CHANNELS, DESTS
-from ..programs.model import PROGRAM_MODEL_NAME, Program
+from ..external import PROGRAM_MODEL_NAME, ExternalProgram
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
 from .user_code import (
@@ -60,7 +60,7 @@ def load_model(
     executed; or a class or an instance. Raises UsageError (no such model, class or reading) or SpecificationError (the
     object is not a model).
     """
-    if isinstance(spec, Program):
+    if isinstance(spec, ExternalProgram):
         if readings or settings:
             raise UsageError("--reading and --set are for models: a program takes its options in its own command")
         return LoadedModel(PROGRAM_MODEL_NAME, spec, {}, built_in=False)

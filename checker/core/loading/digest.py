@@ -11,7 +11,7 @@ from typing import Any
 
 from precede import models
 from precede.models import Model
-from ..programs import Program
+from ..external import ExternalProgram
 from . import LoadedModel
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
@@ -24,7 +24,7 @@ def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
     """Return the fields of a `Result` that identify the model."""
     return {
         "model": loaded.name,
-        "program": loaded.model.command if isinstance(loaded.model, Program) else None,
+        "program": loaded.model.command if isinstance(loaded.model, ExternalProgram) else None,
         "readings": loaded.readings,
         "settings": tuple(f"{name}={_format_setting(value)}" for name, value in loaded.settings.items()),
         "digest": model_digest(loaded.model),
@@ -45,7 +45,7 @@ def model_digest(model: Model) -> str:
 
     The source is the file of the model's class, and every file beside it (or among the built-in models) that it uses.
     """
-    if isinstance(model, Program):
+    if isinstance(model, ExternalProgram):
         return model.digest
     hasher = hashlib.sha256(_format_configuration(model).encode())
     for file in sorted(_source_files(model), key=lambda path: path.name):

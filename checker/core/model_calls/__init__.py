@@ -20,6 +20,7 @@ from typing import Any, TypeVar, cast
 from precede.checker.support.errors import ImpureModel, ModelError, Stop, UsageError
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
+from ..external import ExternalProgram
 from ..identity import count_changeable, freeze, is_identical
 from ..incarnations import tag_message
 from ..loading import LoadedModel
@@ -31,7 +32,6 @@ from ..loading.user_code import (
     redirect_stdout_to_stderr,
     user_code_lock,
 )
-from ..programs import Program
 from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, find_hooks, is_crash_notice
 from ..result import LabelCount
 from .code_analysis.order_probes import OTHER_ORDER, seen
@@ -81,7 +81,7 @@ class ModelCalls(ContractChecker):
         """Raises UsageError when the model, with its readings, forbids the self-addressed messages of `bounds`."""
         self.loaded = loaded
         self.model: Model = loaded.model
-        self.program = loaded.model if isinstance(loaded.model, Program) else None
+        self.program = loaded.model if isinstance(loaded.model, ExternalProgram) else None
         self.bounds = bounds
         self._name = type(loaded.model).__name__
         self._is_built_in = loaded.built_in

@@ -14,8 +14,8 @@ from typing import Any
 
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.models import Joint, Model, Step
+from ..external import ExternalProgram
 from ..identity import freeze, is_opaque, pinned, shape_of
-from ..programs import Program
 from .hidden_state import find_variables
 from .values import CannotCopy, copy_value, find_defect, is_plain
 
@@ -152,7 +152,7 @@ class PureModel:
 def is_trusted(model: Model) -> bool:
     """Return whether a model is known to have immutable values: a program, or built in with all that it wraps."""
     if not type(model).__module__.startswith("precede.models."):
-        return isinstance(model, Program)
+        return isinstance(model, ExternalProgram)
     return all(is_trusted(part) for part in vars(model).values() if isinstance(part, Model))
 
 

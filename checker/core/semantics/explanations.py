@@ -13,9 +13,8 @@ from typing import Any
 
 from precede.models import Message, Packet, Signal
 from ..causal_past import MessageId, Past, required_on_copy
+from ..external import ProgramState, excerpt
 from ..model_calls.values import named_fields, stable_repr
-from ..programs.nodes import Node
-from ..programs.protocol import excerpt
 from ..properties import NO_FAILURE_PROPERTY, PARAMETERS_BY_KIND, UserProperty, decode_program_value, property_name
 from ..result import Counterexample, ReceiveEvent, Schedule
 from . import Run, StepTaken
@@ -91,7 +90,7 @@ def replay_and_explain(run: Run, item: str | UserProperty, schedule: Schedule) -
         before, last = dict(run.locals), run.take(event)
     if item is NO_FAILURE_PROPERTY:
         p, error = next(
-            (p, s.reply.error) for p, s in run.states.items() if isinstance(s, Node) and s.reply.error is not None
+            (p, s.failure) for p, s in run.states.items() if isinstance(s, ProgramState) and s.failure is not None
         )
         return Counterexample(schedule, f"the program fails at process {p}: {excerpt(error, 500)}", p)
     if isinstance(item, UserProperty) and item.words is not None:

@@ -18,8 +18,8 @@ from precede.checker.support.errors import ConfigurationError, ModelError
 from precede.models import Joint, Message, Packet, State, Step
 from ..bounds import Bounds
 from ..causal_past import MessageId, Past
+from ..external import ProgramState
 from ..model_calls import ModelCalls
-from ..programs.nodes import Node
 from ..protocols import OptionalStep, is_crash_notice
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..scenario import Scenario, required_arrivals, required_deliveries, scripted_dests
@@ -245,7 +245,7 @@ class System:
     def stopped_timers(self) -> list[int]:
         """Return the processes of a program whose timers are set, and would fire but for the bound `--timers`."""
         states = self.states.items()
-        waiting = [p for p, state in states if isinstance(state, Node) and state.timer]
+        waiting = [p for p, state in states if isinstance(state, ProgramState) and state.timer]
         return [p for p in waiting if all(type(step) is OptionalStep for step in self._internal_steps(p))]
 
     def _candidate_dests(self, process: int) -> tuple[frozenset[int], ...]:

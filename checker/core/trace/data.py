@@ -10,7 +10,7 @@ from precede.checker.support.hooks import html_renderers
 from precede.models import Message
 from ..bounds import Bounds, ReplicaBounds
 from ..causal_past import MessageId
-from ..programs import Recording
+from ..external import Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
 from .values import Value, stored_classes

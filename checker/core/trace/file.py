@@ -11,7 +11,7 @@ from precede.checker.support.files import detect_encoding, read_bytes, write_tex
 from precede.checker.support.formats.tlc import TLA_TRACE
 from precede.checker.support.formats.traces import TRACE
 from ..causal_past import MessageId
-from ..programs.recording import Recording
+from ..external import Recording
 from ..result import FaultEvent, ReceiveEvent
 from ..semantics.event_text import DisplayNames, format_message_id
 from .data import Trace, TracePacket, TraceStep, Violation

@@ -12,9 +12,7 @@ from precede.checker.support.formats import TRACE
 from precede.models import Message
 from ..bounds import MAX_FAULTS, MAX_OPERATIONS, Bounds, ReplicaBounds
 from ..causal_past import MessageId
-from ..programs import Exchange, Recording
-from ..programs.model import MAX_TIMERS
-from ..programs.nodes import BATCH_RULES
+from ..external import BATCH_RULES, MAX_TIMERS, Exchange, Recording
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..semantics.event_text import NO_NAMES, DisplayNames
 from ..semantics.system import FAULT_KINDS

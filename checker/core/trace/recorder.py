@@ -14,7 +14,6 @@ from ..bounds import Bounds
 from ..loading.digest import model_digest
 from ..model_calls import ModelCalls
 from ..model_calls.contract import packet_size
-from ..programs.recording import record_program
 from ..result import Counterexample, Schedule
 from ..scenario import Scenario
 from ..semantics import Run, StepTaken, Transit
@@ -67,7 +66,7 @@ def record_trace(
         names=names,
         initial=tuple(encode(state, classes=classes) for state in initial),
         steps=tuple(record_step(calls.model, step, classes) for step in steps),
-        program=record_program(calls.program, states) if calls.program else None,
+        program=calls.program.record(states) if calls.program else None,
         digest=model_digest(calls.model),
         settings={name: encode(getattr(calls.model, name)) for name in sorted(type(calls.model).parameters())},
     )

@@ -9,13 +9,12 @@ from typing import Any
 
 from precede.checker.support.errors import HOLDS, VIOLATED, ConfigurationError, SpecificationError, UsageError
 from precede.checker.support.formats import REPLAY
+from ..claims import load_claims
+from ..external import NO_FAILURE, PROGRAM_MODEL_NAME, ExternalProgram
 from ..loading import LoadedModel, load_model
 from ..loading.digest import model_digest
 from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout_to_stderr
 from ..model_calls import ModelCalls
-from ..paper_properties import CLAIMS
-from ..programs import Program
-from ..programs.model import NO_FAILURE, PROGRAM_MODEL_NAME
 from ..properties import LIVENESS, select_properties
 from ..scenario import parse_scenario
 from ..semantics import ImpossibleStep, Run
@@ -70,7 +69,7 @@ class _ReplayState:
             self.step, self.difference = step, difference
 
 
-def replay(trace: Trace, model: str | Program | LoadedModel | None = None) -> ReplayResult:
+def replay(trace: Trace, model: str | ExternalProgram | LoadedModel | None = None) -> ReplayResult:
     """Execute `trace` again, with the built-in model that it names, or with the model that the user names.
 
     A trace file never causes code to be loaded: a trace of a user's own model needs `model`, path/to/file.py:Class.
@@ -84,7 +83,7 @@ def replay(trace: Trace, model: str | Program | LoadedModel | None = None) -> Re
     return _build_result(trace, state, _violation_status(trace, run, state), is_changed)
 
 
-def load_trace_model(trace: Trace, model: str | Program | None = None) -> LoadedModel:
+def load_trace_model(trace: Trace, model: str | ExternalProgram | None = None) -> LoadedModel:
     """Load the model of a trace with its readings and parameters. `model`, if given, overrides the trace's name.
 
     Raises UsageError if that would run a file or a command that only the trace names.
@@ -92,20 +91,16 @@ def load_trace_model(trace: Trace, model: str | Program | None = None) -> Loaded
     if trace.is_of_replicas:
         raise UsageError("this needs a model, but the trace is of replicas; its run is already the shortest")
     if trace.program is not None:
-        if not isinstance(model, Program):
+        if not isinstance(model, ExternalProgram):
             raise UsageError(
                 f"the trace is of the program {printable(trace.program.command)[:200]!r}; a program is not run because "
                 "a file names it: give --program COMMAND"
             )
-        stored = trace.program
-        program = replace(model, merge_states=stored.merge_states, timers=stored.timers, atomic=stored.atomic)
-        program.answers.batches = stored.batches
-        if trace.violation is not None and trace.violation.property == NO_FAILURE:
-            program.answers.tolerate_failures()
-        return load_model(program)
+        expects_failure = trace.violation is not None and trace.violation.property == NO_FAILURE
+        return load_model(model.prepare_replay(trace.program, expects_failure))
     if trace.model == PROGRAM_MODEL_NAME:
         raise UsageError("the run is that of a program, but this file lacks its answers: use the original trace")
-    if isinstance(model, Program):
+    if isinstance(model, ExternalProgram):
         raise UsageError(f"--program: the trace is of {printable(trace.model)[:200]!r}, not of a program")
     if model is None and not _BUILT_IN_NAME.fullmatch(trace.model):
         raise UsageError(
@@ -150,7 +145,7 @@ def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
 def _make_monitor(trace: Trace, run: Run) -> Monitor:
     """Return a monitor for the violated property if it is a paper's claim, else one that checks nothing."""
     property = trace.violation.property if trace.violation else None
-    if property is None or not (property in CLAIMS or (trace.program and property == NO_FAILURE)):
+    if property is None or not (property in load_claims() or (trace.program and property == NO_FAILURE)):
         return Monitor(())
     return Monitor(select_properties([property], run.calls.model, trace.model))
 
@@ -161,7 +156,7 @@ def _violation_status(trace: Trace, run: Run, state: _ReplayState) -> str:
     if not state.finished:
         return "not judged"
     property = trace.violation.property
-    if property in DELIVERY_STEP_PROPERTIES or property in CLAIMS or (trace.program and property == NO_FAILURE):
+    if property in DELIVERY_STEP_PROPERTIES or property in load_claims() or (trace.program and property == NO_FAILURE):
         return "there" if property in state.violated else "gone"
     is_violated = state.is_state_violated
     if is_violated is not None and trace.loop is not None:

@@ -7,8 +7,7 @@ from collections.abc import Iterable
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
 from ..bounds import Bounds, ReplicaBounds, describe_send_atomicity
-from ..departures import qualify_title
-from ..report import credit_title, readings_suffix
+from ..departures import credit_title, qualify_title, readings_suffix
 from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .lifetimes import in_transit_at_end

@@ -19,9 +19,9 @@ from typing import Any
 
 from precede.checker.support.errors import ModelError
 from precede.models import Message
+from ..external import Body, ProgramState
 from ..identity import shape_of
 from ..model_calls.values import MAX_DEPTH, named_fields, stable_repr
-from ..programs import Body, Node
 
 Value = Any
 """An encoded value: None, bool, int, float, str, list of values, or dict from str to values."""
@@ -54,7 +54,7 @@ def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
         return int(value) if abs(value) <= MAX_EXACT_INT else {"int": hex(value)}
     if isinstance(value, str):
         return str(value)
-    if isinstance(value, Node | Body):
+    if isinstance(value, ProgramState | Body):
         return encode_program_json(value.shown())
     if isinstance(value, Set):
         return {"set": _encode_sorted(value, depth + 1, classes)}

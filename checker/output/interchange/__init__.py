@@ -5,8 +5,8 @@ script) and `tla` (a module for TLC). `trace_import` detects and imports a file 
 `from_tlc` and `tla_traces` import and export the runs of specifications that have no Python model.
 """
 
-from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.trace.data import Trace
+from precede.checker.render import draw_diagram
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc.tla_trace import TlaTrace
 from .dot import to_dot

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from precede.checker.core.diagram.style import role_of
 from precede.checker.core.trace.data import Trace, TraceStep
 from precede.checker.core.trace.lifetimes import packet_lifetimes
 from precede.checker.core.trace.values import printable
+from precede.checker.render.style import role_of
 
 _COLOURS = {"plain": "#556371", "offender": "#c2410c", "earlier": "#0369a1", "signal": "#6d4fa3"}
 

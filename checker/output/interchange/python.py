@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.paper_properties import CLAIMS
 from precede.checker.core.properties import GLOBAL_PROPERTIES
 from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
+from precede.checker.paper_properties import CLAIMS
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
 from precede.models.wrapped import WRAPPERS

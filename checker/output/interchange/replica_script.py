@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 import textwrap
 
-from precede.checker.core.programs import Program
-from precede.checker.core.replicas.execution import list_moves
-from precede.checker.core.replicas.invariants import NO_FAILURE
-from precede.checker.core.replicas.scripts import assemble_script
-from precede.checker.core.replicas.source import CLASS_MODEL, is_javascript, split_class_name
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
+from precede.checker.programs import Program
+from precede.checker.replicas.execution import list_moves
+from precede.checker.replicas.invariants import NO_FAILURE
+from precede.checker.replicas.scripts import assemble_script
+from precede.checker.replicas.source import CLASS_MODEL, is_javascript, split_class_name
 from precede.checker.support.errors import UsageError
 
 _DRIVER = '''

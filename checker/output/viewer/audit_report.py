@@ -10,9 +10,9 @@ from typing import Any
 from precede.checker.audit import report
 from precede.checker.audit.execution_audit import AuditOutcome
 from precede.checker.audit.tables import shorten
-from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.parser import parse_trace
+from precede.checker.render import draw_diagram
 from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG

@@ -8,10 +8,10 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from precede.checker.core.paper_properties import CLAIMS
-from precede.checker.core.replicas.invariants import MEANINGS
-from precede.checker.core.replicas.source import CLASS_MODEL, PROGRAM_MODEL
 from precede.checker.core.trace.data import Trace
+from precede.checker.paper_properties import CLAIMS
+from precede.checker.replicas.invariants import MEANINGS
+from precede.checker.replicas.source import CLASS_MODEL, PROGRAM_MODEL
 from precede.models.catalog import CATALOG
 
 PROPERTY_DESCRIPTIONS = {

@@ -15,11 +15,11 @@ from dataclasses import replace
 from typing import Any
 
 from precede.checker.core.departures import is_literal
-from precede.checker.core.diagram.style import violation_position
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.signals import usual_kind
 from precede.checker.core.trace.text import display_title, heading_lines
+from precede.checker.render.style import violation_position
 from .descriptions import apply_names, describe_property, non_default_readings
 from .html_builder import embed_json
 from .neighbourhood import build_neighbourhood

@@ -15,8 +15,6 @@ from importlib import resources
 from pathlib import Path
 from urllib.parse import quote
 
-from precede.checker.core.diagram.layout import Arrow, find_arrows
-from precede.checker.core.diagram.style import role_of, violation_position
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.lifetimes import hold_intervals
@@ -24,6 +22,8 @@ from precede.checker.core.trace.text import display_title, pluralize
 from precede.checker.core.trace.values import printable
 from precede.checker.papers.loader import load_registry
 from precede.checker.papers.rows import RegistryRow
+from precede.checker.render.layout import Arrow, find_arrows
+from precede.checker.render.style import role_of, violation_position
 from precede.models.catalog import CATALOG
 from .descriptions import non_default_readings
 from .html_builder import escape_html, render_index_page

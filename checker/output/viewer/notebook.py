@@ -6,11 +6,11 @@ import html
 
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.report import format_completed, shortest_violation
 from precede.checker.core.result import Result
 from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
+from precede.checker.render.report import format_completed, shortest_violation
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import counted
 from precede.checker.tlc.tla_trace import TlaTrace

@@ -14,7 +14,6 @@ from typing import Any
 
 from precede.checker.core.causal_past import MessageId
 from precede.checker.core.identity import freeze_snapshot
-from precede.checker.core.programs.recording import record_program
 from precede.checker.core.result import Counterexample, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run, StepTaken, Transit
 from precede.checker.core.semantics.event_text import clarify_quiescence, format_message_id
@@ -165,7 +164,7 @@ class Recorder:
         """Store the lines that an external program read and wrote in a step, in the form of statements."""
         assert self.calls.program is not None
         states = [before[p].state for p, _ in step.states], [state for _, state in step.states]
-        new = [one for one in record_program(self.calls.program, states).exchanges if one.step]
+        new = [one for one in self.calls.program.record(states).exchanges if one.step]
         lines = [("reads", [one.input for one in new]), ("answers", [one.answer for one in new])]
         return [self.pool.intern([label, None, texts]) for label, texts in lines if texts]
 

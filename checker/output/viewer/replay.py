@@ -12,9 +12,6 @@ from dataclasses import dataclass, field
 
 from precede.checker.core.causal_past import MessageId, Sent
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.paper_properties import CLAIMS
-from precede.checker.core.programs import Program
-from precede.checker.core.programs.recording import RecordedProgram
 from precede.checker.core.properties import GLOBAL_PROPERTIES, UserProperty, select_properties
 from precede.checker.core.result import Counterexample
 from precede.checker.core.scenario import parse_scenario
@@ -26,6 +23,9 @@ from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_step
 from precede.checker.core.trace.replay import describe_step_difference, load_trace_model
 from precede.checker.core.trace.values import encode, is_same_value, printable
+from precede.checker.paper_properties import CLAIMS
+from precede.checker.programs import Program
+from precede.checker.programs.recording import RecordedProgram
 from precede.checker.prover.refutations import holds_at_end
 from precede.checker.support.errors import PrecedeError
 from precede.models import Packet

@@ -13,13 +13,14 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core import report
+from precede.checker.core.departures import readings_suffix
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
-from precede.checker.core.report import CHANNEL_TEXT, describe_bounds, format_table, warning_lines
 from precede.checker.core.result import SendingReport
-from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.trace import Trace
+from precede.checker.render import report
+from precede.checker.render.report import CHANNEL_TEXT, describe_bounds, format_table, warning_lines
+from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
 from precede.checker.support.formats import THEOREM
 from ..long_runs import LongRuns
@@ -133,7 +134,7 @@ class Outcome:
     def lines(self) -> Iterator[str | Text]:
         """Yield the report for the terminal."""
         loaded, bounds = self.question.calls.loaded, self.question.bounds
-        details = [loaded.model.title, report.readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
+        details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
         details += [f"{name}={value}" for name, value in loaded.settings.items()]
         heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")
         if self.violated and not (self.long_runs and self.long_runs.violation):

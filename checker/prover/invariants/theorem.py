@@ -16,8 +16,8 @@ from typing import Any
 
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty, property_name, select_properties
-from precede.checker.core.report import explain_incomplete
 from precede.checker.core.stuck_calls import poll_stuck_calls
+from precede.checker.render.report import explain_incomplete
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.checker.search.directed.driver import find_violations
 from precede.checker.search.directed.minimization import record_found_run

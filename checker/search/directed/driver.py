@@ -9,15 +9,16 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.departures import readings_suffix
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.programs import Program
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.report import arrange_report, describe_bounds, format_table, readings_suffix
 from precede.checker.core.result import EventCounts
-from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.trace import Trace
 from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
+from precede.checker.programs import Program
+from precede.checker.render.report import arrange_report, describe_bounds, format_table
+from precede.checker.render.run_report import counterexample_lines
 from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED
 from precede.checker.support.formats import SEEK
 from ..explicit import Limits

@@ -16,7 +16,7 @@ import numpy as np
 
 from precede.checker.core.identity import freeze
 from precede.checker.core.limits import LimitMonitor
-from precede.checker.core.programs import ProgramError
+from precede.checker.programs import ProgramError
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.native.kernels import kernel
 from .enabled_actions import MissingSteps

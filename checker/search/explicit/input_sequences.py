@@ -11,9 +11,10 @@ from functools import cache
 import numpy as np
 
 from precede.checker.core.limits import Aborted, LimitMonitor
-from precede.checker.core.programs.conformance import Continuations
-from precede.checker.core.programs.nodes import Input, Node
-from precede.checker.core.programs.reply_cache import MAX_IDLE_INPUTS, node_of
+from precede.checker.programs.conformance import Continuations
+from precede.checker.programs.model import as_program
+from precede.checker.programs.nodes import Input, Node
+from precede.checker.programs.reply_cache import MAX_IDLE_INPUTS, node_of
 from precede.checker.support.native.kernels import kernel
 from .reduced_search import ReducedSearch
 from .reduced_successors import ALL_EDGES
@@ -51,8 +52,9 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
             choice = space.send_steps.items[space.locals.sends[local] :][: space.system.width].tolist().index(step)
             dests = space.sets[space.choices[process, choice]]
             event = space.calls.build_message(process + 1, int(space.locals.sent[local]) + 1, dests, 0)
-        assert space.calls.program is not None
-        return node_of(space.calls.program.answers.step(space.model.states[space.locals.model[local]], event))
+        program = as_program(space.calls.model)
+        assert program is not None
+        return node_of(program.answers.step(space.model.states[space.locals.model[local]], event))
 
     def determinize(states: Array, depth: int) -> Continuations:
         if depth > MAX_IDLE_INPUTS:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypeVar
 
-from precede.checker.core.replicas.execution import Move
-from precede.checker.core.replicas.invariants import NO_FAILURE
+from precede.checker.replicas.execution import Move
+from precede.checker.replicas.invariants import NO_FAILURE
 
 UNBOUNDED = 10**6
 Item = TypeVar("Item")

@@ -8,19 +8,19 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.external import excerpt
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
-from precede.checker.core.programs import ProgramError
-from precede.checker.core.programs.control import CLOCK, CONTROLLED, INCOMPLETE, NOTE, WARNING
-from precede.checker.core.programs.failures import NONDETERMINISM_ADVICE, RESET_ADVICE
-from precede.checker.core.programs.protocol import excerpt
-from precede.checker.core.replicas.execution import Execution, ImpossibleMove
-from precede.checker.core.replicas.histories import History, Replicas
-from precede.checker.core.replicas.invariants import CONVERGENCE, NO_FAILURE, describe_difference
-from precede.checker.core.replicas.problem import ReplicaProblem
-from precede.checker.core.report import result_lines
 from precede.checker.core.result import Counterexample, PropertyResult, Result
-from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.trace import Trace, Violation
+from precede.checker.programs import ProgramError
+from precede.checker.programs.control import CLOCK, CONTROLLED, INCOMPLETE, NOTE, WARNING
+from precede.checker.programs.failures import NONDETERMINISM_ADVICE, RESET_ADVICE
+from precede.checker.render.report import result_lines
+from precede.checker.render.run_report import counterexample_lines
+from precede.checker.replicas.execution import Execution, ImpossibleMove
+from precede.checker.replicas.histories import History, Replicas
+from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE, describe_difference
+from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.support.errors import ModelError
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress, join_with_and

@@ -12,12 +12,12 @@ from functools import partial
 from typing import NamedTuple
 
 from precede.checker.core.limits import LimitMonitor
-from precede.checker.core.programs.protocol import receive_line
-from precede.checker.core.replicas.execution import Move, require_valid_packets
-from precede.checker.core.replicas.histories import UNANSWERED, History
-from precede.checker.core.replicas.invariants import CONVERGENCE, NO_FAILURE
-from precede.checker.core.replicas.problem import ReplicaProblem
-from precede.checker.core.replicas.protocol import RELOAD_LINE, operation_line
+from precede.checker.programs.protocol import receive_line
+from precede.checker.replicas.execution import Move, require_valid_packets
+from precede.checker.replicas.histories import UNANSWERED, History
+from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE
+from precede.checker.replicas.problem import ReplicaProblem
+from precede.checker.replicas.protocol import RELOAD_LINE, operation_line
 from precede.checker.support.stop_reason import Stopped
 from .findings import Findings, replace_item
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.report import format_table
+from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_bytes, write_text
 from precede.checker.support.formats import STUDY_COMPARISON

@@ -19,9 +19,9 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from rich.text import Text
 
-from precede.checker.core.report import format_table
 from precede.checker.core.result import JobResult
 from precede.checker.core.trace.values import printable
+from precede.checker.render.report import format_table
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import escape_csv_formula
 from precede.checker.support.formats.spark_exploration import QUERY

@@ -40,9 +40,9 @@ from precede.checker.search.vacuity_checks import downgrade_unfinished_scenario
 from precede.checker.spark.explore.exploration import explore_on_spark
 from precede.checker.support.errors import ConfigurationError, UsageError
 from precede.models import Packet
-from random_problems import draw_problem, draw_resending_problem, explore_problem, format_script
-from reference_explorer import DOWN, ReferenceState, TooManyStates, all_sent, live_processes
-from reference_verdicts import Expected, Verdicts
+from tests.common.fixtures.random_problems import draw_problem, draw_resending_problem, explore_problem, format_script
+from tests.common.oracles.reference_explorer import DOWN, ReferenceState, TooManyStates, all_sent, live_processes
+from tests.common.oracles.reference_verdicts import Expected, Verdicts
 
 SEARCHES = {
     "bfs": SearchOptions("states"),

@@ -16,10 +16,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache, cached_property
 
-from formulas_in_python import Value
 from precede.checker.core.causal_past import MessageId as Id
 from precede.checker.core.causal_past import Past, Sent
 from precede.checker.core.semantics import Run
+from tests.common.oracles.formulas_in_python import Value
 
 NONE = (0, 0)
 """The value of a choice function when there is no message to choose."""

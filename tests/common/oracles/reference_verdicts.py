@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import networkx as nx
 
-from reference_explorer import ReferenceExplorer, ReferenceState, StateGraph, all_sent
+from tests.common.oracles.reference_explorer import ReferenceExplorer, ReferenceState, StateGraph, all_sent
 
 
 class Expected(NamedTuple):

@@ -19,8 +19,6 @@ from typing import Any
 
 import z3
 
-from formulas_in_python import State, argument_constants, compile_formula, drop_conjuncts, functions_of, get_field
-from past_relations import history_of, pasts
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
@@ -29,6 +27,15 @@ from precede.checker.core.semantics import Run, StepTaken
 from precede.models import Signal
 from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
 from precede.proofs.framework.symbols import Message, Process
+from tests.common.oracles.formulas_in_python import (
+    State,
+    argument_constants,
+    compile_formula,
+    drop_conjuncts,
+    functions_of,
+    get_field,
+)
+from tests.common.oracles.past_relations import history_of, pasts
 
 Id = tuple[int, int]
 ActionCall = tuple[str, tuple[Any, ...]]

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import cached_property
 
-from formulas_in_python import Value
-from past_relations import NONE, History, Id, nth
 from precede.checker.core.causal_past import LocalEvent, Sent
+from tests.common.oracles.formulas_in_python import Value
+from tests.common.oracles.past_relations import NONE, History, Id, nth
 
 Event = tuple[int, int]
 Vector = tuple[int, ...]

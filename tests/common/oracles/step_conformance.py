@@ -22,7 +22,14 @@ from typing import Any, NamedTuple
 
 import z3
 
-from formulas_in_python import (
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run, StepTaken
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.symbols import Message, Process
+from tests.common.oracles.formulas_in_python import (
     State,
     Value,
     argument_constants,
@@ -31,14 +38,7 @@ from formulas_in_python import (
     functions_of,
     get_field,
 )
-from past_relations import CHOICE_VALIDATORS, History, Id, elements, history_of, pasts
-from precede.checker.core.bounds import Bounds
-from precede.checker.core.loading import load_model
-from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.result import ReceiveEvent, SendEvent
-from precede.checker.core.semantics import Run, StepTaken
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.symbols import Message, Process
+from tests.common.oracles.past_relations import CHOICE_VALIDATORS, History, Id, elements, history_of, pasts
 
 
 class Move(NamedTuple):

@@ -14,12 +14,12 @@ from functools import cache
 
 import z3
 
-from finite_counterexamples import has_counterexample
-from mutated_modules import Mutant, full_name, install_mutant
 from precede.proofs.framework.conditions import Condition, decide, find_model
 from precede.proofs.framework.pasts import some_pasts
 from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.theorem import Induction, Theorem
+from tests.common.support.finite_counterexamples import has_counterexample
+from tests.common.support.mutated_modules import Mutant, full_name, install_mutant
 
 
 @dataclass(frozen=True)

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from types import ModuleType
 from typing import Any, NamedTuple
 
-from precede.checker.core.paper_properties.registry import CLAIMS
+from precede.checker.paper_properties.registry import CLAIMS
 from precede.models import Message, Model, Packet
-from reference_explorer import ReferenceState, StateGraph
+from tests.common.oracles.reference_explorer import ReferenceState, StateGraph
 
 
 class ClaimResult(NamedTuple):

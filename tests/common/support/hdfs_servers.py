@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from spark_clusters import LOOPBACK, wait_for_log
+from tests.common.support.spark_clusters import LOOPBACK, wait_for_log
 
 JARS = os.environ.get("PRECEDE_HDFS_JARS")
 ADDRESSES = ("namenode.http-address", "datanode.address", "datanode.ipc.address", "datanode.http.address")

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.models import Model
-from reference_explorer import ReferenceExplorer, ReferenceState
+from tests.common.oracles.reference_explorer import ReferenceExplorer, ReferenceState
 
 
 class ScriptResult(NamedTuple):

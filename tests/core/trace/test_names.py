@@ -5,13 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.fields import TraceFormatError
 from precede.checker.core.trace.file import trace_to_json
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.text import format_trace
-from schedules import triangle_trace
+from precede.checker.render import draw_diagram
+from tests.common.fixtures.schedules import triangle_trace
 
 SHOP = DisplayNames(("shop", "billing", "<mail>"), {(1, 1): "order 17", (1, 2): "charge", (2, 1): "invoice 18"})
 

@@ -12,13 +12,13 @@ from typing import NamedTuple
 
 import pytest
 
-import toy_models as toys
 from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.core.trace import Violation
 from precede.checker.core.trace.signals import classes_as_kinds, stated_kind
 from precede.checker.core.trace.text import format_trace
 from precede.checker.core.trace.values import encode
-from toy_models import send, trace_of
+from tests.common.fixtures import toy_models as toys
+from tests.common.fixtures.toy_models import send, trace_of
 
 
 def format_run(model, *events, violation=None, process=None, **bounds):

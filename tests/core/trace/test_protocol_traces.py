@@ -14,14 +14,14 @@ from pathlib import Path
 
 import pytest
 
-import toy_models as toys
 from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.core.trace import read_trace, write_trace
 from precede.checker.core.trace.file import serialize_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, ModelError, SpecificationError
 from precede.checker.support.formats import TRACE
-from toy_models import random_trace, send, trace_of
+from tests.common.fixtures import toy_models as toys
+from tests.common.fixtures.toy_models import random_trace, send, trace_of
 
 VERSION_1 = Path(__file__).parent / "version1"
 FAULTY = {"duplicates": 1, "losses": 1, "crashes": 1, "restarts": 1}

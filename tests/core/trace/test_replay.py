@@ -20,7 +20,15 @@ from precede.checker.core.semantics.violations import is_violated_in_state
 from precede.checker.core.trace import Violation, read_trace, record_trace, write_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.support.errors import ModelError, PrecedeError, UsageError
-from schedules import NO_ORDER, TRIANGLE, calls_of, random_trace, start_scenario, triangle_trace, write_user_model
+from tests.common.fixtures.schedules import (
+    NO_ORDER,
+    TRIANGLE,
+    calls_of,
+    random_trace,
+    start_scenario,
+    triangle_trace,
+    write_user_model,
+)
 
 BOUNDS = Bounds(3, 3)
 

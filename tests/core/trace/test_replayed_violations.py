@@ -12,14 +12,14 @@ from dataclasses import replace
 
 import pytest
 
-import toy_models as toys
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Counterexample, FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.core.trace import Trace, Violation, read_trace, record_trace, write_trace
 from precede.checker.core.trace.replay import replay
-from toy_models import send, trace_of
+from tests.common.fixtures import toy_models as toys
+from tests.common.fixtures.toy_models import send, trace_of
 
 
 def with_violation(trace: Trace, *violation: str, loop: int | None = None) -> Trace:

@@ -19,7 +19,14 @@ from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import ImpossibleStep
 from precede.checker.core.trace import MAX_STEPS, read_trace, record_trace, write_trace
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, ModelError
-from schedules import TRIANGLE, calls_of, random_trace, start_scenario, triangle_trace, write_user_model
+from tests.common.fixtures.schedules import (
+    TRIANGLE,
+    calls_of,
+    random_trace,
+    start_scenario,
+    triangle_trace,
+    write_user_model,
+)
 
 
 @pytest.fixture
@@ -84,14 +91,15 @@ def test_sizes_and_waits_are_those_of_the_model():
 def test_the_same_run_gives_the_same_bytes_under_every_hash_seed(tmp_path):
     program = (
         "import sys; sys.path.insert(0, sys.argv[1])\n"
-        "from schedules import random_trace; from precede.checker.core.bounds import Bounds\n"
-        "from precede.checker.core.trace import write_trace; from precede.checker.core.diagram import draw_diagram\n"
+        "from tests.common.fixtures.schedules import random_trace\n"
+        "from precede.checker.core.bounds import Bounds\n"
+        "from precede.checker.core.trace import write_trace; from precede.checker.render import draw_diagram\n"
         "t = random_trace('ks', Bounds(4, 6), 25); write_trace(t, sys.argv[2]); print(draw_diagram(t))"
     )
     found = []
     for seed in ("1", "2"):
         path = tmp_path / f"{seed}.json"
-        command = [sys.executable, "-c", program, str(Path(__file__).parents[2] / "common" / "fixtures"), str(path)]
+        command = [sys.executable, "-c", program, str(Path(__file__).parents[3]), str(path)]
         drawn = subprocess.run(command, env={**os.environ, "PYTHONHASHSEED": seed}, capture_output=True, check=True)
         found.append((path.read_bytes(), drawn.stdout))
     assert found[0] == found[1]
@@ -106,7 +114,7 @@ def test_a_schedule_that_is_no_run_is_not_recorded():
 
 
 def test_a_size_that_is_not_a_number_is_a_model_error(tmp_path):
-    from schedules import NO_ORDER
+    from tests.common.fixtures.schedules import NO_ORDER
 
     own = write_user_model(tmp_path, NO_ORDER + "\n    def control_units(self, packet):\n        return 'many'\n")
     bounds = Bounds(3, 3)

@@ -16,13 +16,13 @@ from itertools import pairwise
 
 import pytest
 
-from exported_runs import SAMPLE_RUNS, refutation_trace, sample_trace
 from precede.checker.core.trace.lifetimes import packet_lifetimes
 from precede.checker.output.interchange import export
 from precede.checker.output.interchange.dot import to_dot
 from precede.checker.output.interchange.mermaid import escape, to_mermaid
 from precede.checker.output.interchange.shiviz import EXPRESSION, host_name, to_shiviz
-from schedules import hostile_trace
+from tests.common.fixtures.exported_runs import SAMPLE_RUNS, refutation_trace, sample_trace
+from tests.common.fixtures.schedules import hostile_trace
 
 EVIL = 'x"];\nend\n}# %%; <script>alert(1)</script> {"process1": 9}\n---- MODULE y ----'
 

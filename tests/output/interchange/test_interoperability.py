@@ -12,10 +12,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from exported_runs import SAMPLE_RUNS, sample_trace
 from precede import QueryResult
 from precede.checker.cli import run
 from precede.checker.output.interchange.itf import infer_type, to_itf
+from tests.common.fixtures.exported_runs import SAMPLE_RUNS, sample_trace
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le"])

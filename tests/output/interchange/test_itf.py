@@ -17,8 +17,6 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from exported_runs import REFUTATIONS, SAMPLE_RUNS, refutation_trace, sample_trace, tla_states
-from exported_runs import to_itf as in_itf
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import ReceiveEvent, SendEvent
@@ -33,7 +31,9 @@ from precede.checker.output.interchange.from_itf import (
 from precede.checker.output.interchange.itf import CUMULATIVE, MAX_STEPS_CUMULATIVE, VARIABLES, to_itf
 from precede.checker.output.interchange.trace_import import trace_from_states
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError, UsageError
-from schedules import calls_of, random_schedule, triangle_trace, write_user_model
+from tests.common.fixtures.exported_runs import REFUTATIONS, SAMPLE_RUNS, refutation_trace, sample_trace, tla_states
+from tests.common.fixtures.exported_runs import to_itf as in_itf
+from tests.common.fixtures.schedules import calls_of, random_schedule, triangle_trace, write_user_model
 
 
 def round_trip(trace, folder, model=None):

@@ -13,7 +13,6 @@ from dataclasses import replace
 
 import pytest
 
-from exported_runs import REFUTATIONS, SAMPLE_RUNS, sample_trace
 from precede.checker.core.trace import read_trace, record_trace
 from precede.checker.core.trace.values import encode
 from precede.checker.output.interchange.from_itf import read_itf, trace_from_precede_itf
@@ -21,7 +20,8 @@ from precede.checker.output.interchange.itf import to_itf
 from precede.checker.output.interchange.python import to_python
 from precede.checker.output.viewer import build_document
 from precede.checker.support.errors import PrecedeError, UsageError
-from schedules import TRIANGLE, hostile_trace, start_scenario, triangle_trace, write_user_model
+from tests.common.fixtures.exported_runs import REFUTATIONS, SAMPLE_RUNS, sample_trace
+from tests.common.fixtures.schedules import TRIANGLE, hostile_trace, start_scenario, triangle_trace, write_user_model
 
 
 def run_program(program):

@@ -13,7 +13,6 @@ import subprocess
 
 import pytest
 
-from exported_runs import refutation_trace, sample_trace, tla_states
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
@@ -29,7 +28,8 @@ from precede.checker.tlc.configuration import write_specification
 from precede.checker.tlc.runner import build_tlc_command
 from precede.checker.tlc.trace_encoding import FLAT_OPERATORS
 from precede.checker.tlc.values import Function, format_value
-from schedules import calls_of, hostile_trace
+from tests.common.fixtures.exported_runs import refutation_trace, sample_trace, tla_states
+from tests.common.fixtures.schedules import calls_of, hostile_trace
 
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 

@@ -11,11 +11,11 @@ import threading
 
 import pytest
 
-from browser import console_messages, current_step, find, fragment, requested_urls, text
 from precede.checker.core.bounds import Bounds
 from precede.checker.output.stepper import Stepper
 from precede.checker.output.stepper.server import StepServer
-from schedules import calls_of
+from tests.common.fixtures.schedules import calls_of
+from tests.common.support.browser import console_messages, current_step, find, fragment, requested_urls, text
 
 BOUNDS = Bounds(3, 3)
 

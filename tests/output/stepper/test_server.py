@@ -20,7 +20,6 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.diagram.style import violation_position
 from precede.checker.core.scenario import parse_scenario
 from precede.checker.core.trace.file import _parse_json
 from precede.checker.core.trace.parser import parse_trace
@@ -32,9 +31,10 @@ from precede.checker.output.interchange.python import to_python
 from precede.checker.output.stepper import Stepper
 from precede.checker.output.stepper.handlers import parse_path, replay_path
 from precede.checker.output.stepper.server import HEADERS, MAX_REQUEST_BYTES, StepServer
+from precede.checker.render.style import violation_position
 from precede.checker.search.directed.scenario_export import format_scenario
 from precede.checker.support.errors import UsageError
-from schedules import calls_of, write_user_model
+from tests.common.fixtures.schedules import calls_of, write_user_model
 
 BOUNDS = Bounds(3, 3)
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from browser import console_messages
 from precede.checker.core.trace import read_trace
 from precede.checker.output.viewer import build_document, render_page
+from tests.common.support.browser import console_messages
 
 
 @pytest.fixture(scope="session")

@@ -2,9 +2,9 @@
 
 import json
 
-from audit_logs import TRIANGLE, write_log
-from browser import console_messages, find, text
 from precede.checker.cli import run
+from tests.common.fixtures.audit_logs import TRIANGLE, write_log
+from tests.common.support.browser import console_messages, find, text
 
 
 def test_each_violation_has_its_run_and_markup_stays_text(browser, tmp_path):

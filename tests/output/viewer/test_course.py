@@ -2,7 +2,9 @@
 
 import pytest
 
-from browser import (
+from precede.checker.cli import run
+from precede.checker.output.course.lessons import read_course
+from tests.common.support.browser import (
     click,
     click_button,
     console_messages,
@@ -14,8 +16,6 @@ from browser import (
     text,
     texts,
 )
-from precede.checker.cli import run
-from precede.checker.output.course.lessons import read_course
 
 
 @pytest.fixture(scope="module")

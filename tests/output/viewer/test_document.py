@@ -22,7 +22,14 @@ from precede.checker.core.result import ReceiveEvent
 from precede.checker.core.trace import read_trace, record_trace
 from precede.checker.output.viewer import build_document as with_branches
 from precede.checker.output.viewer.statements import find_pseudo_code
-from schedules import TRIANGLE, calls_of, hostile_trace, start_scenario, triangle_trace, write_user_model
+from tests.common.fixtures.schedules import (
+    TRIANGLE,
+    calls_of,
+    hostile_trace,
+    start_scenario,
+    triangle_trace,
+    write_user_model,
+)
 
 REFUTATIONS = Path(__file__).parents[3] / "proofs" / "refutations"
 RST_1B = read_trace(REFUTATIONS / "C-B-1-RST-1b.json")

@@ -11,7 +11,6 @@ from html import unescape
 
 import pytest
 
-from browser import click, console_messages, find, text
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.properties import select_properties
@@ -25,7 +24,8 @@ from precede.checker.output.viewer.gallery import (
     render_gallery,
 )
 from precede.checker.search.explicit import explore
-from schedules import calls_of, hostile_trace, random_trace
+from tests.common.fixtures.schedules import calls_of, hostile_trace, random_trace
+from tests.common.support.browser import click, console_messages, find, text
 
 EVIL = '</script><script>window.top.hit=1</script><img src=x onerror="window.top.hit=2">'
 

@@ -19,7 +19,7 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.trace import read_trace, record_trace
 from precede.checker.output.viewer.replay import Replay, replay_trace
 from precede.checker.output.viewer.required_facts import FactExplainer
-from schedules import TRIANGLE, calls_of, random_trace
+from tests.common.fixtures.schedules import TRIANGLE, calls_of, random_trace
 
 REFUTATIONS = Path(__file__).parents[3] / "proofs" / "refutations"
 

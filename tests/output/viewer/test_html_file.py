@@ -15,7 +15,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.trace import write_trace
 from precede.checker.output.viewer import build_document, render_page
 from precede.checker.output.viewer.html_builder import bundle_script, embed_json
-from schedules import hostile_trace, random_trace
+from tests.common.fixtures.schedules import hostile_trace, random_trace
 
 EVIL = "</script><script>alert(1)</script><img src=x onerror=alert(2)><!--\"'&\u2028"
 

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from browser import click, current_step, find, fragment, press, requested_urls, text
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace import read_trace
-from schedules import calls_of, hostile_trace, random_trace
+from tests.common.fixtures.schedules import calls_of, hostile_trace, random_trace
+from tests.common.support.browser import click, current_step, find, fragment, press, requested_urls, text
 
 REFUTATIONS = Path(__file__).parents[3] / "proofs" / "refutations"
 EVIL = '</script><script>window.hit=1</script><img src=x onerror="window.hit=2"><b>bold</b>'

@@ -19,7 +19,7 @@ from precede.checker.output.viewer.comparison import build_view
 from precede.checker.output.viewer.html_builder import embed_json
 from precede.checker.output.viewer.neighbourhood import LATER, NEVER, UNKNOWN
 from precede.checker.search.explicit import explore
-from schedules import calls_of, random_trace
+from tests.common.fixtures.schedules import calls_of, random_trace
 
 
 def test_a_complete_neighbourhood_has_the_states_and_steps_that_the_engine_counts():

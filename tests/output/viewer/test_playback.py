@@ -11,11 +11,8 @@ from dataclasses import replace
 
 import pytest
 
-from browser import click, click_button, current_step, find, fragment, overflows, phone_screen, press, text, texts
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.diagram.layout import compute_layout
-from precede.checker.core.programs.model import build_program
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import DisplayNames
@@ -26,7 +23,21 @@ from precede.checker.output.viewer.enabled import enabled_steps
 from precede.checker.output.viewer.gallery import bundled_trace_files
 from precede.checker.output.viewer.html_builder import bundle_script, embed_json
 from precede.checker.papers.counterexample_files import FOLDER
-from schedules import TRIANGLE, calls_of, random_trace, start_scenario
+from precede.checker.programs.model import build_program
+from precede.checker.render.layout import compute_layout
+from tests.common.fixtures.schedules import TRIANGLE, calls_of, random_trace, start_scenario
+from tests.common.support.browser import (
+    click,
+    click_button,
+    current_step,
+    find,
+    fragment,
+    overflows,
+    phone_screen,
+    press,
+    text,
+    texts,
+)
 
 
 def triangle_run(model):

@@ -16,7 +16,6 @@ from pathlib import Path
 
 import pytest
 
-import toy_models as toys
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
@@ -30,8 +29,9 @@ from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.search.directed.scenario_export import format_scenario
 from precede.checker.search.explicit import explore
 from precede.models.catalog import CATALOG
-from schedules import TRIANGLE, random_trace
-from toy_models import send, trace_of
+from tests.common.fixtures import toy_models as toys
+from tests.common.fixtures.schedules import TRIANGLE, random_trace
+from tests.common.fixtures.toy_models import send, trace_of
 
 REFUTATION_FILES = sorted((Path(__file__).parents[3] / "proofs" / "refutations").glob("*.json"))
 

@@ -16,7 +16,6 @@ from pathlib import Path
 
 import pytest
 
-import toy_models as toys
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId
@@ -32,7 +31,8 @@ from precede.checker.prover.refutations import replays_violation
 from precede.checker.search.directed.intents import build_script, replay_script
 from precede.checker.search.directed.minimization import ShrinkResult, format_report, record_found_run, shrink_trace
 from precede.checker.search.directed.search import GuidedSearch
-from toy_models import send, trace_of
+from tests.common.fixtures import toy_models as toys
+from tests.common.fixtures.toy_models import send, trace_of
 
 REFUTATION_FILES = sorted((Path(__file__).parents[3] / "proofs" / "refutations").glob("*.json"))
 

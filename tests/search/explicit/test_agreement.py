@@ -17,8 +17,8 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
 from precede.checker.core.semantics import Run
 from precede.checker.search.explicit import explore, iter_states
-from reference_explorer import ReferenceExplorer, StateGraph, to_direct_state
-from slow_cases import sweep_except
+from tests.common.oracles.reference_explorer import ReferenceExplorer, StateGraph, to_direct_state
+from tests.common.support.slow_cases import sweep_except
 
 ASYNCHRONOUS_CHANNELS = tuple(channel for channel in CHANNELS if channel != "rendezvous")
 ALL_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")

@@ -7,13 +7,13 @@ from collections import Counter
 import numpy as np
 import pytest
 
-from engine_comparison import compare_engines
-from forced_workers import force_workers
 from precede import check
 from precede.checker.search.explicit import blocks, breadth_first, search, visited
 from precede.checker.search.explicit.state_vectors import Successors
 from precede.checker.support.portable import use_workers
-from random_problems import draw_problem
+from tests.common.fixtures.random_problems import draw_problem
+from tests.common.oracles.engine_comparison import compare_engines
+from tests.common.support.forced_workers import force_workers
 
 PROBLEMS = {
     "graded": ("rst", {"sends": 3}),

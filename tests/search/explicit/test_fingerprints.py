@@ -24,7 +24,7 @@ from precede.checker.search.explicit.hash_compaction import CYCLES_NOT_SEARCHED,
 from precede.checker.search.explicit.symmetry_hashes import fingerprint_states
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.models import Message, Model, Packet, Signal, Step
-from state_searches import assert_counterexamples_replay, comparable_fields, explore_model
+from tests.common.support.state_searches import assert_counterexamples_replay, comparable_fields, explore_model
 
 
 @pytest.mark.parametrize(

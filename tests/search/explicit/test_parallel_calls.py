@@ -17,10 +17,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-import forced_workers
 import precede
 import precede.models.ks
-from forced_workers import force_workers
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import load_model
 from precede.checker.core.loading.transfer import dump_with_code
@@ -32,6 +30,8 @@ from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.portable import cpu_quota, current_memory
 from precede.checker.support.process_pool import ProcessPool, Task
 from precede.models import Model
+from tests.common.support import forced_workers
+from tests.common.support.forced_workers import force_workers
 
 MODELS = """
 import collections, dataclasses, enum, functools, os, sys, time
@@ -332,8 +332,9 @@ SingleCaller(PureModel(load_with_code(open("copy", "rb").read())))  # raises Not
 
 def start_python(code: str, start: str, *arguments: str) -> subprocess.Popen[str]:
     """Run a script without a `__main__` guard, in which `pool` tells what the forced workers do."""
-    folder = str(Path(forced_workers.__file__).parent)
-    head = f"import sys, pytest; sys.path.append({folder!r}); import forced_workers, precede\n"
+    folder = str(Path(forced_workers.__file__).parents[3])
+    head = f"import sys, pytest; sys.path.append({folder!r}); import precede\n"
+    head += "from tests.common.support import forced_workers\n"
     Path("script.py").write_text(f"{head}pool = forced_workers.force_workers(pytest.MonkeyPatch(), {start!r})\n{code}")
     pipe = subprocess.PIPE
     return subprocess.Popen(

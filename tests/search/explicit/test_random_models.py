@@ -18,14 +18,12 @@ from typing import Any
 
 import pytest
 
-import random_problems
-import reference_explorer
-from engine_comparison import Comparison, compare_engines, compare_reduction
 from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit import reduced_search
 from precede.checker.search.explicit.enabled_actions import SystemConfig
-from random_problems import draw_problem, draw_resending_problem
+from tests.common.fixtures.random_problems import draw_problem, draw_resending_problem
+from tests.common.oracles.engine_comparison import Comparison, compare_engines, compare_reduction
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
 """Seeds that exposed bugs: a packet to a crashed process, rendezvous, a duplicate in a scenario, a self-send."""
@@ -33,9 +31,9 @@ SEEDS = (*range(1, 9), 16, *REGRESSIONS)
 
 
 def test_the_reference_imports_no_engine() -> None:
-    code = "import random_problems, reference_verdicts, sys; print(*sys.modules)"
-    folders = os.pathsep.join(str(Path(module.__file__).parent) for module in (random_problems, reference_explorer))
-    loaded = subprocess.check_output([sys.executable, "-c", code], env=os.environ | {"PYTHONPATH": folders}, text=True)
+    code = "import tests.common.fixtures.random_problems, tests.common.oracles.reference_verdicts"
+    code += "; import sys; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", code], cwd=Path(__file__).parents[3], text=True)
     parts = {part for name in loaded.split() if name.startswith("precede.checker.") for part in name.split(".")[2:]}
     assert "bounds" in parts and not parts & {"model_calls", "semantics", "search", "identity", "scenario"}
 

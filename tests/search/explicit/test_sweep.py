@@ -20,7 +20,7 @@ from precede.checker.search.explicit import explore, iter_states
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc import compare_results, require_expressible, run_tlc
 from precede.models.catalog import CATALOG
-from reference_explorer import ReferenceExplorer, to_direct_state
+from tests.common.oracles.reference_explorer import ReferenceExplorer, to_direct_state
 
 pytestmark = pytest.mark.sweep
 

@@ -30,7 +30,12 @@ from precede.checker.search.explicit import GlobalState, Limits, explore, iter_s
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Packet, Step
 from precede.models.null import Null
-from state_searches import ALL_PROPERTIES, assert_counterexamples_replay, comparable_fields, explore_model
+from tests.common.support.state_searches import (
+    ALL_PROPERTIES,
+    assert_counterexamples_replay,
+    comparable_fields,
+    explore_model,
+)
 
 MODELS = ("rst", "ks", "jang")
 SCENARIO = Path(__file__).parents[2] / "scenarios" / "triangle.txt"

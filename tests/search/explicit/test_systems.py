@@ -21,8 +21,8 @@ from precede.checker.search.histories import explore_histories
 from precede.checker.support.errors import ModelError
 from precede.models import Model
 from precede.models.catalog import CATALOG
-from protocol_models import Acknowledged, Dependent, Flood, Relay, Token, Views
-from reference_explorer import DOWN, ReferenceExplorer, ReferenceState
+from tests.common.fixtures.protocol_models import Acknowledged, Dependent, Flood, Relay, Token, Views
+from tests.common.oracles.reference_explorer import DOWN, ReferenceExplorer, ReferenceState
 
 RST, KS, NULL = CATALOG["rst"](), CATALOG["ks"](), CATALOG["null"]()
 GROUPS = (frozenset({1, 2}), frozenset({2, 3}))

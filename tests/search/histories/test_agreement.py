@@ -26,8 +26,8 @@ from precede.checker.search.explicit.abstraction_levels import FULL, LIGHT
 from precede.checker.search.histories import explore_histories
 from precede.models import Model
 from precede.models.catalog import CATALOG
-from random_models import Direct
-from slow_cases import sweep_except
+from tests.common.fixtures.random_models import Direct
+from tests.common.support.slow_cases import sweep_except
 
 LOCAL_PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity", "Minimality")
 WITHOUT_PAST = ("CausalOrder", "NoNeedlessDelay", "Integrity")

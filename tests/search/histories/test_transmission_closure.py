@@ -36,7 +36,7 @@ from precede.checker.search.histories.transmission_closure import ENDLESS_REASON
 from precede.checker.support.errors import USAGE
 from precede.models import Message, Model, Packet, Signal, Step
 from precede.models.catalog import CATALOG
-from slow_cases import sweep_except
+from tests.common.support.slow_cases import sweep_except
 
 LOCAL_PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 

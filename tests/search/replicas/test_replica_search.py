@@ -4,9 +4,9 @@ from itertools import product
 
 import pytest
 
-import naive_replicas
-import toy_replicas as toys
 from precede import check
+from tests.common.fixtures import toy_replicas as toys
+from tests.common.oracles import naive_replicas
 
 
 def violations(replica, invariant=None, **options):

@@ -1,0 +1,157 @@
+"""Claims and invariants of the older baseline algorithms, as properties of their states and packets.
+
+C-B-4 (differential vector clocks) and C-B-5 (Psync) are published claims. The invariants C-BSS (Birman, Schiper and
+Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. A *copy* is a message to one destination. V is a
+process's vector clock, and T a vector rebuilt from the differences on a packet. G is Psync's *view* or *context graph*:
+the known messages, each with its direct predecessors. BSS-4 names an ambiguity of the paper (`precede claims ID`).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from precede.checker.core.causal_past import Past, Sent
+from precede.models import Message, Packet
+from precede.models.birman_joseph import BirmanJosephState
+from precede.models.bss import Vector
+from precede.models.bss_changed import BSSChanged, BSSChangedState
+from precede.models.bss_groups import BSSGroupsState, Clocks, Group
+from precede.models.differential_clocks import DifferentialClocksState, with_entries
+from precede.models.psync import Graph, PsyncState, leaves
+from .registry import claim, claims_about
+
+differential_claim = claims_about("differential-clocks")
+psync_claim = claims_about("psync", "psync-requests")
+
+
+@differential_claim("C-B-4", "V counts the known messages, as a full vector clock would")
+def vector_counts_known_messages(state: DifferentialClocksState, past: Past) -> bool:
+    """Check the vector clock of a process state against its causal past."""
+    return count_by_sender(past.sent, len(state.V)) == state.V
+
+
+@differential_claim("C-B-4-msg", "the components that a copy omits are unchanged since its sender's previous message")
+def omitted_components_are_unchanged(packet: Packet, past: Past) -> bool:
+    """Check that a packet's differences, applied to the sender's previous vector, give the full vector."""
+    n = len(packet.message.dests) + 1
+    before = [sent for sent in past.sent if sent.id == (packet.sender, packet.message.number - 1)]
+    known = full_vector(before[0], n) if before else (0,) * n
+    return with_entries(known, packet.control) == full_vector(Sent(packet.message, past), n)
+
+
+@differential_claim("C-B-4-rebuilt", "the vector last rebuilt of each process is the full vector of its message")
+def rebuilt_vectors_are_complete(state: DifferentialClocksState, past: Past) -> bool:
+    """Check each rebuilt vector once its message, whose number the vector contains, is in the causal past."""
+    sent = {s.id: s for s in past.sent}
+    vectors = {sent[i, T[i - 1]]: T for i, T in enumerate(state.T, 1) if (i, T[i - 1]) in sent}
+    return all(full_vector(s, len(T)) == T for s, T in vectors.items())
+
+
+@psync_claim("C-B-5", "the view has at most as many leaves as the conversation has participants")
+def leaves_are_bounded(state: PsyncState) -> bool:
+    """Check the leaves of a state's context graph, which are attached to its next message."""
+    return len(leaves(state.G)) <= state.participants
+
+
+@psync_claim("C-B-5-msg", "a copy names at most one message of each participant")
+def names_one_message_per_sender(packet: Packet) -> bool:
+    """Check the same bound on a packet, which does not reveal the number of participants."""
+    predecessors: frozenset[Message] = packet.control
+    return len({m.sender for m in predecessors}) == len(predecessors)
+
+
+@claim("C-BSS-1", "bss-groups", "bss-changed", statement="V_g[x] counts the known messages of x in g")
+def group_clocks_count_known_messages(state: BSSGroupsState | BSSChangedState, past: Past) -> bool:
+    """Check the invariant behind the delivery condition (step d1), for the groups whose vectors are stored."""
+    stored = {g for g, _ in state.V}
+    return nonzero_components(state.V) == {(g, x): c for (g, x), c in count_by_group(past.sent).items() if g in stored}
+
+
+@claim(
+    "C-BSS-2",
+    "bss-changed",
+    statement="the vectors that a copy omits are unchanged since the earlier message that BSS-4 names",
+)
+def omitted_vectors_are_unchanged(model: BSSChanged, packet: Packet, past: Past) -> bool:
+    """Check a packet against the previous message to the same destination, or in the same group (reading BSS-4)."""
+    sent = Sent(packet.message, past)
+    earlier_sends = [
+        s
+        for s in past.sent
+        if s.message.sender == packet.sender
+        and (packet.to in s.message.dests if model.since == "a" else s.message.dests == packet.message.dests)
+    ]
+    before = full_group_counts(max(earlier_sends, key=lambda s: s.message.number)) if earlier_sends else {}
+    packet_groups = {g for g, _ in packet.control}
+    left_out = {(g, x): c for (g, x), c in before.items() if g not in packet_groups}
+    return left_out | nonzero_components(packet.control) == full_group_counts(sent)
+
+
+@claim("C-BSS-2-rebuilt", "bss-changed", statement="the vectors last rebuilt of each process are those of its message")
+def rebuilt_group_vectors_are_complete(state: BSSChangedState, past: Past) -> bool:
+    """Check the rebuilt vectors once their message is known; its number is the sum of the sender's components."""
+    sent = {s.id: s for s in past.sent}
+    vectors = [((i, sum(T_g[i - 1] for _, T_g in T)), T) for (i, _), T in state.known]
+    return all(full_group_counts(sent[id]) == nonzero_components(T) for id, T in vectors if id in sent)
+
+
+@claim("C-BJ-1", "birman-joseph", statement="a process holds every message of its past, to pass it on (resilience)")
+def buffer_holds_the_past(state: BirmanJosephState, past: Past) -> bool:
+    """Check the buffer of the algorithm without a stability protocol, which never discards a message."""
+    return {sent.id for sent in past.sent} <= {held.id for held in state.BUF}
+
+
+@psync_claim("C-PS-1", "the leaves of the view are the latest messages of the past")
+def leaves_are_latest(state: PsyncState, past: Past) -> bool:
+    """Check that the context graph is the causal past."""
+    covered = {earlier.id for sent in past.sent for earlier in sent.past.sent}
+    return {m[:2] for m in leaves(state.G)} == {sent.id for sent in past.sent} - covered
+
+
+@psync_claim(
+    "C-PS-2",
+    "once messages of all other participants follow a message, it is delivered everywhere and may be discarded",
+)
+def garbage_collection_is_safe(state: PsyncState, past: Past) -> bool:
+    """Check Psync's rule for garbage collection."""
+    delivered = past.delivered
+    return all(
+        (m[:2], d) in delivered
+        for m, _ in state.G
+        if len({follower.sender for follower in descendants(state.G, m)} | {m.sender}) == state.participants
+        for d in m.dests
+    )
+
+
+def descendants(G: Graph, message: Message) -> frozenset[Message]:
+    """Return the messages of the context graph `G` that depend on `message`, directly or transitively."""
+    found = frozenset[Message]()
+    while more := {m for m, named in G if named & (found | {message})} - found:
+        found |= more
+    return found
+
+
+def count_by_sender(sent: frozenset[Sent], n: int) -> Vector:
+    """Count the messages in `sent` for each of the `n` senders."""
+    counts = Counter(s.message.sender for s in sent)
+    return tuple(counts[k] for k in range(1, n + 1))
+
+
+def full_vector(sent: Sent, n: int) -> Vector:
+    """Return the vector clock that BSS attaches to a message: it counts the sender's known messages and this one."""
+    return count_by_sender(sent.past.sent | {sent}, n)
+
+
+def count_by_group(sent: frozenset[Sent]) -> dict[tuple[Group, int], int]:
+    """Count the messages in `sent` by (group, sender), omitting zeros."""
+    return Counter((s.message.dests | {s.message.sender}, s.message.sender) for s in sent)
+
+
+def full_group_counts(sent: Sent) -> dict[tuple[Group, int], int]:
+    """Return the counts that BSS attaches to a message: those of the sender's known messages and this one."""
+    return count_by_group(sent.past.sent | {sent})
+
+
+def nonzero_components(T: Clocks) -> dict[tuple[Group, int], int]:
+    """Return the non-zero components of group vector clocks, by (group, process)."""
+    return {(g, x): c for g, T_g in T for x, c in enumerate(T_g, 1) if c}

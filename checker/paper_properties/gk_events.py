@@ -1,0 +1,177 @@
+"""The definitions of Gambhire and Kshemkalyani (HiPC 2000), computed from causal pasts, independently of the model.
+
+An event *depends* on those that the application names; *false causality* (`->w`) is happens-before without dependence.
+The vector ECV counts the events in the causal past EC. MCV delimits the prefix MC whose messages must be delivered
+first. An id such as GK-10a is a *reading*, one interpretation of an ambiguous passage; see `precede claims ID`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import NamedTuple
+
+from precede.checker.core.causal_past import LocalEvent, Past, Sent
+from precede.models.gk_vectors import Matrix, size
+from precede.models.rst import incremented, maximum
+
+Event = tuple[int, int]
+"""(process, number); numbers count the events of a process from 1."""
+Vector = Mapping[int, int]
+"""A number of events for each process; a missing process counts as 0."""
+Counts = tuple[tuple[int, ...], ...]
+"""A matrix whose cell [j-1][l-1] counts messages from j to l."""
+
+
+class Clocks(NamedTuple):
+    """The vectors ECV and MCV of one event."""
+
+    ECV: Vector
+    MCV: Vector
+
+
+class KnownEvent(NamedTuple):
+    """An event of the causal past, with the events on which it depends."""
+
+    event: LocalEvent
+    clocks: Clocks
+    depends_on: frozenset[Event]
+
+
+class FalseCausality(NamedTuple):
+    """The numbers of event pairs in which the second happens after the first without depending on it (`->w`)."""
+
+    MC: int
+    """Inside MC x MC."""
+    EC: int
+    """Inside EC x EC."""
+
+
+def send_event(sent: Sent) -> Event:
+    """Return the event that sent a message."""
+    return sent.message.sender, len(sent.past.events) + 1
+
+
+def past_after_send(sent: Sent) -> Past:
+    """Return the causal past of the sender just after the send."""
+    return sent.past.after_send(sent.message, sent.depends_on, sent.earlier)
+
+
+@lru_cache(maxsize=100_000)
+def semantic_past(process: int, past: Past, number: int) -> frozenset[Event]:
+    """Return the events on which event `number` of `process` depends, also via messages (Definition 1, GK-10a)."""
+    if number == 0:
+        return frozenset()
+    event, before = past.events[number - 1], frozenset[Event]()
+    if event.depends_on:
+        before = semantic_past(process, past, event.depends_on) | {(process, event.depends_on)}
+    if event.kind == "delivery" and event.sent:
+        sender, sent = send_event(event.sent)
+        before |= semantic_past(sender, past_after_send(event.sent), sent) | {(sender, sent)}
+    return before
+
+
+@lru_cache(maxsize=100_000)
+def event_clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
+    """Return the vectors of the initial event and of each later event of `process`; MCV by Definition 4 or 5."""
+    clocks = [Clocks({}, {})]
+    for number, event in enumerate(past.events, 1):
+        ECV, MCV = {**clocks[-1].ECV, process: number}, clocks[-1].MCV
+        if event.kind == "delivery" and event.sent:
+            at_send = event_clocks(event.sent.message.sender, past_after_send(event.sent), definition)[-1]
+            ECV, MCV = vector_max(ECV, at_send.ECV), vector_max(MCV, at_send.MCV)
+        elif any(p > MCV.get(q, 0) for q, p in semantic_past(process, past, number) if q == process or definition == 4):
+            MCV = ECV
+        clocks.append(Clocks(ECV, MCV))
+    return tuple(clocks)
+
+
+def vector_max(left: Vector, right: Vector) -> dict[int, int]:
+    """Return the componentwise maximum."""
+    return {q: max(left.get(q, 0), right.get(q, 0)) for q in left.keys() | right.keys()}
+
+
+def vector_leq(left: Vector, right: Vector) -> bool:
+    """Return whether `left` <= `right` in every component."""
+    return all(number <= right.get(q, 0) for q, number in left.items())
+
+
+def known_pasts(process: int, past: Past) -> dict[int, Past]:
+    """Return, for each process, its own causal past at the last of its events that `past` contains."""
+    in_order = sorted(past.sent, key=lambda sent: sent.message.number)
+    return {sent.message.sender: past_after_send(sent) for sent in in_order} | {process: past}
+
+
+def known_pasts_before_last(process: int, past: Past) -> dict[int, Past]:
+    """Like `known_pasts`, but without the last event of `process`, which must not be a delivery."""
+    return {**known_pasts(process, past), process: past._replace(events=past.events[:-1])}
+
+
+def known_events(process: int, past: Past) -> dict[Event, KnownEvent]:
+    """Return EC: the events in the causal past of the last event, including itself."""
+    return {
+        (q, number): KnownEvent(event, event_clocks(q, of_q)[number], semantic_past(q, of_q, number))
+        for q, of_q in known_pasts(process, past).items()
+        for number, event in enumerate(of_q.events, 1)
+    }
+
+
+def measure_false_causality(process: int, past: Past) -> FalseCausality:
+    """Measure false causality (reading GK-20a) at the last event e of `past`: the pairs of `->w` in MC(e) x MC(e),
+    which a message of e enforces, and in EC(e) x EC(e), which ordinary causal order enforces."""
+    events, (ECV, MCV) = known_events(process, past), event_clocks(process, past)[-1]
+    return FalseCausality(count_weak_pairs(MCV, events), count_weak_pairs(ECV, events))
+
+
+def count_weak_pairs(prefix: Vector, events: Mapping[Event, KnownEvent]) -> int:
+    """Count the pairs of events that are causally ordered but independent, among the first prefix[q] of each q."""
+    pairs = 0
+    for (q, number), (_, clocks, depends_on) in events.items():
+        if number <= prefix.get(q, 0):
+            happened_before = sum(min(count, prefix.get(p, 0)) for p, count in clocks.ECV.items()) - 1
+            pairs += happened_before - sum(of_p <= prefix.get(p, 0) for p, of_p in depends_on)
+    return pairs
+
+
+def count_sent_within(known: Mapping[int, Past], prefix: Vector, n: int) -> Counts:
+    """Return the matrix of the messages that each of the `n` processes j has sent in its first prefix[j] events."""
+    rows = []
+    for j in range(1, n + 1):
+        events = known[j].events[: prefix.get(j, 0)] if j in known else ()
+        sent = [event.sent.message.dests for event in events if event.kind == "send" and event.sent]
+        rows.append(tuple(sum(to in dests for dests in sent) for to in range(1, n + 1)))
+    return tuple(rows)
+
+
+@lru_cache(maxsize=100_000)
+def RST_matrix(process: int, past: Past, n: int) -> Counts:
+    """Return the matrix SENT that Raynal, Schiper and Toueg (RST) have after the same events (steps s2, d4, d5)."""
+    SENT: Counts = ((0,) * n,) * n
+    for event in past.events:
+        if event.kind == "send" and event.sent:
+            SENT = incremented(SENT, process, event.sent.message.dests)
+        elif event.sent:
+            sender, _, dests = event.sent.message
+            SENT = maximum(SENT, incremented(RST_matrix(sender, event.sent.past, n), sender, dests))
+    return SENT
+
+
+def as_counts(matrix: Matrix) -> Counts:
+    """Convert a model's matrix to counts; under reading GK-2c its cells hold message ids instead."""
+    return tuple(tuple(map(size, row)) for row in matrix)
+
+
+def matrix_sum(left: Matrix, right: Matrix) -> Counts:
+    """Return the sum of two matrices, as counts."""
+    row_pairs = zip(as_counts(left), as_counts(right), strict=True)
+    return tuple(tuple(map(sum, zip(*rows, strict=True))) for rows in row_pairs)
+
+
+def matrix_difference(left: Counts, right: Counts) -> Counts:
+    """Return `left` - `right`, cell by cell."""
+    return tuple(tuple(a - b for a, b in zip(*rows, strict=True)) for rows in zip(left, right, strict=True))
+
+
+def matrix_leq(left: Counts, right: Counts) -> bool:
+    """Return whether `left` <= `right` in every cell."""
+    return all(a <= b for rows in zip(left, right, strict=True) for a, b in zip(*rows, strict=True))

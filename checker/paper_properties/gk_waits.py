@@ -1,0 +1,92 @@
+"""Properties that measure the false causality left by the algorithm of Gambhire and Kshemkalyani (GK).
+
+*False causality* orders messages that do not depend on each other. The paper leaves its measure open, so there are
+three *readings*: pairs of events (GK-20a), needless waits (GK-20b), and a comparison with the waits of Raynal, Schiper
+and Toueg (RST, GK-20c). EC is the causal past of a send, and MC its prefix whose messages must be delivered first. A
+*copy* is the packet to one destination; its matrix SP counts the messages for which it must wait.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from precede.checker.core.causal_past import MessageId, Past, Sent
+from precede.models import Message, Packet
+from precede.models.gk import GKState
+from .gk import attached_controls, last_event_kind
+from .gk_events import RST_matrix, as_counts, matrix_leq, measure_false_causality
+from .ks_quantities import find_sent
+from .registry import gk_claim
+
+
+def awaited_messages(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[MessageId]:
+    """Return the messages that the matrix `SP` makes `d` wait for: the first SP[k][d] from each k to d in `past`."""
+    awaited: set[MessageId] = set()
+    for k, row in enumerate(SP, 1):
+        of_k = sorted(id for id in past.to(d) if id[0] == k)
+        awaited |= set(of_k[: row[d - 1]])
+    return frozenset(awaited)
+
+
+def false_waits(model: Any, before: GKState, event: Any, past: Past) -> dict[int, frozenset[MessageId]]:
+    """Return, by destination, the messages that each copy of a send waits for although the send does not depend on
+    them. Empty if the event is no send. `past` is the causal past after the event."""
+    sent = past.events[-1].sent if past.events else None
+    if not isinstance(event, Message) or sent is None:
+        return {}
+    needed = sent.must_precede()
+    controls = attached_controls(model, before, event, past)
+    dests = sorted(event.dests)
+    return {d: awaited_messages(as_counts(c.SP), d, sent.past) - needed for d, c in zip(dests, controls, strict=True)}
+
+
+def held_back_by_RST(process: int, sent: Sent, past: Past) -> frozenset[MessageId]:
+    """Return the messages for which RST would still delay a copy at `process`; `past` includes its delivery."""
+    return sent.past.to(process) - past.delivered_at(process)
+
+
+@gk_claim("C-GK-FC-pairs", "the prefix MC of a send has no more falsely ordered pairs of events than its whole past EC")
+def MC_has_no_more_false_pairs(process: int, past: Past) -> bool:
+    """Section 3.4: counted in pairs of events (GK-20a), GK enforces no more false causality than causal order does."""
+    if last_event_kind(past) != "send":
+        return True
+    pairs = measure_false_causality(process, past)
+    return pairs.MC <= pairs.EC
+
+
+@gk_claim("C-GK-FC-pairs-0", "the prefix MC of a send has no falsely ordered pair of events")
+def MC_has_no_false_pairs(process: int, past: Past) -> bool:
+    """Section 3.4: "much false causality may still exist"."""
+    return last_event_kind(past) != "send" or measure_false_causality(process, past).MC == 0
+
+
+@gk_claim("C-GK-FC-wait-0", "a copy must wait for no message on which its send does not depend")
+def no_false_wait(model: Any, before: GKState, event: Any, past: Past) -> bool:
+    """Test for any false wait (GK-20b)."""
+    return not any(false_waits(model, before, event, past).values())
+
+
+@gk_claim("C-GK-FC-wait-1", "a copy must wait for at most one message on which its send does not depend")
+def at_most_one_false_wait(model: Any, before: GKState, event: Any, past: Past) -> bool:
+    """Bound the false waits of a copy by one (GK-20b)."""
+    return all(len(waits) <= 1 for waits in false_waits(model, before, event, past).values())
+
+
+@gk_claim("C-GK-FC-wait-2", "a copy must wait for at most two messages on which its send does not depend")
+def at_most_two_false_waits(model: Any, before: GKState, event: Any, past: Past) -> bool:
+    """Bound the false waits of a copy by two (GK-20b)."""
+    return all(len(waits) <= 2 for waits in false_waits(model, before, event, past).values())
+
+
+@gk_claim("C-GK-FC-rst-msg", "a copy waits only for messages for which it would also wait in RST")
+def waits_no_more_than_RST(packet: Packet, past: Past) -> bool:
+    """Compare with RST on the same schedule (GK-20c): a copy that waits in GK also waits in RST."""
+    SP = as_counts(packet.control.SP)
+    return matrix_leq(SP, RST_matrix(packet.sender, past, len(SP)))
+
+
+@gk_claim("C-GK-FC-rst", "no copy is delivered for which RST would still wait")
+def waits_as_long_as_RST(process: int, event: Any, past: Past) -> bool:
+    """The converse: a counterexample is a run in which GK saves a wait."""
+    sent = find_sent(event, past)
+    return not isinstance(event, Packet) or sent is None or not held_back_by_RST(process, sent, past)

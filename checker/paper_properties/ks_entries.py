@@ -1,0 +1,89 @@
+"""Claims about whole log entries of Kshemkalyani and Singhal, rather than single facts.
+
+A process stores entries (message id, Dests) in LOG, and a *copy* (packet) carries them in O_M. The id is the entry's
+*header*, and each d in Dests is a *fact*: "d must still get this message". The claims ask whether every entry, even an
+empty one, is needed (Theorem 7), and whether send step SND(3) removes a duplicate destination from the older or the
+newer entry. KS-17b, KS-12a and KS-12b are *readings*: interpretations of these two ambiguous passages. Each sender has
+an *initial* entry, which belongs to no message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from precede.checker.core.causal_past import MessageId, Past
+from precede.models import Fact, Message, Packet
+from .ks_quantities import Entries, facts_of_entries, newest_known_clocks, required_on_packet
+from .registry import ks_claim
+
+
+def headers(entries: Entries) -> set[MessageId]:
+    """Return the ids of the messages that have an entry; the initial entries belong to no message."""
+    return {st for st, _ in entries if st[1]}
+
+
+def has_only_needed_entries(entries: Entries, required: frozenset[Fact], past: Past) -> bool:
+    """Return whether there are entries exactly for the messages with a required fact and for each sender's newest known
+    message. A sender without a known message has its initial entry."""
+    newest = newest_known_clocks(past)
+    initial = {s for (s, t), _ in entries if not t}
+    return headers(entries) == {m for m, _ in required} | set(newest.items()) and not initial & newest.keys()
+
+
+@ks_claim("C-KS-T7-entries", "LOG has the entries with a required fact, the newest of each sender, no others")
+def entries_are_needed(state: Any, past: Past) -> bool:
+    """Theorem 7, for the entries of LOG (KS-17b)."""
+    return has_only_needed_entries(state.LOG, past.required(), past)
+
+
+@ks_claim("C-KS-T7-entries-msg", "so has O_M")
+def entries_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
+    """Theorem 7, for the entries of O_M (KS-17b)."""
+    return has_only_needed_entries(packet.control, required_on_packet(packet, past), past)
+
+
+@ks_claim("C-KS-T7-headers", "LOG has an entry of a message only where one of its facts is required")
+def headers_are_needed(state: Any, past: Past) -> bool:
+    """Theorem 7, with no exception for a sender's newest entry, which may be empty. Initial entries are ignored."""
+    return headers(state.LOG) == {m for m, _ in past.required()}
+
+
+@ks_claim("C-KS-T7-headers-msg", "so has O_M")
+def headers_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
+    """Like `headers_are_needed`, for O_M."""
+    return headers(packet.control) == {m for m, _ in required_on_packet(packet, past)}
+
+
+def duplicate_destinations(before: Any, event: Message) -> Iterator[tuple[MessageId, int]]:
+    """Yield (message, d) where the entry of an earlier message of the sender names a destination d of the new one."""
+    j = event.sender
+    yield from ((st, d) for st, D in before.LOG if st[0] == j for d in D & event.dests)
+
+
+@ks_claim("C-KS-SND3-older", "if a send leaves two entries of the sender that name d, d is removed from the older")
+def removed_from_older_entry(before: Any, event: Any, after: Any) -> bool:
+    """SND(3) and SND(4), as Section 4.3 states them (KS-12b)."""
+    if not isinstance(event, Message):
+        return True
+    facts = facts_of_entries(after.LOG)
+    return all((event[:2], d) in facts and (st, d) not in facts for st, d in duplicate_destinations(before, event))
+
+
+@ks_claim("C-KS-SND3-newer", "if a send leaves two entries of the sender that name d, d is removed from the newer")
+def removed_from_newer_entry(before: Any, event: Any, after: Any) -> bool:
+    """SND(3) as the proof of Lemma 1 cites it (KS-12a)."""
+    if not isinstance(event, Message):
+        return True
+    facts = facts_of_entries(after.LOG)
+    return all((event[:2], d) not in facts for st, d in duplicate_destinations(before, event))
+
+
+@ks_claim("C-KS-SND3-newer-T3", "LOG would keep all required facts if d were removed from the newer entry")
+def removal_from_newer_entry_is_safe(before: Any, event: Any, after: Any, past: Past) -> bool:
+    """Check whether Theorem 3 would survive one step under reading KS-12a."""
+    if not isinstance(event, Message):
+        return True
+    duplicates = set(duplicate_destinations(before, event))
+    facts = (facts_of_entries(after.LOG) | duplicates) - {(event[:2], d) for _, d in duplicates}
+    return past.required() <= facts

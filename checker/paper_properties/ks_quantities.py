@@ -1,0 +1,117 @@
+"""Computes the quantities that the claims of Kshemkalyani and Singhal refer to, from sets of log entries.
+
+An *entry* ((s, t), Dests) is about message t of sender s. Each d in Dests is a *fact*: "d must still get it". A process
+stores its entries in LOG; a *copy*, the packet to one destination, carries them in O_M.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
+from precede.models import Fact, Message, Packet, Step
+
+Entries = Iterable[tuple[MessageId, frozenset[int]]]
+"""The entries ((s, t), Dests) of a process's LOG, or of the set O_M that a copy carries."""
+
+
+def stored_facts(model: Any, state: Any) -> frozenset[Fact]:
+    """Return the facts that a state's LOG holds explicitly, according to the model."""
+    facts: frozenset[Fact] = model.state_facts(state)
+    return facts
+
+
+def carried_facts(model: Any, packet: Packet) -> frozenset[Fact]:
+    """Return the facts that a packet's O_M holds explicitly, according to the model."""
+    facts: frozenset[Fact] = model.packet_facts(packet)
+    return facts
+
+
+def newest_clocks(entries: Entries) -> dict[int, int]:
+    """Return the paper's TS: for each sender, the newest clock that has an entry."""
+    newest: dict[int, int] = {}
+    for (s, t), _ in entries:
+        newest[s] = max(t, newest.get(s, t))
+    return newest
+
+
+def newest_nonzero_clocks(entries: Entries) -> dict[int, int]:
+    """Like `newest_clocks`, without the initial entries."""
+    return {s: t for s, t in newest_clocks(entries).items() if t}
+
+
+def newest_known_clocks(past: Past) -> dict[int, int]:
+    """Return, for each sender, the number of its newest message in the causal past."""
+    return newest_clocks((s.id, s.message.dests) for s in past.sent)
+
+
+def facts_of_entries(entries: Entries) -> frozenset[Fact]:
+    """Return the facts (message, destination) that the entries state explicitly."""
+    return frozenset((st, d) for st, D in entries for d in D)
+
+
+def has_repeated_destination(entries: Entries) -> bool:
+    """Return whether a destination is in two entries of one sender."""
+    return count_channels(facts_of_entries(entries)) < len(facts_of_entries(entries))
+
+
+def count_channels(facts: Iterable[Fact]) -> int:
+    """Count the distinct pairs (sender, destination) in the facts."""
+    return len({(m[0], d) for m, d in facts})
+
+
+def destination_counts(entries: Entries) -> dict[int, int]:
+    """Return the paper's nd_i (Section 6.2): for each sender, the size of the union of the Dests of its entries."""
+    union: dict[int, frozenset[int]] = {}
+    for (s, _), D in entries:
+        union[s] = union.get(s, frozenset()) | D
+    return {s: len(D) for s, D in union.items()}
+
+
+def is_bounded(entries: Entries, n: int) -> bool:
+    """Return whether nd_i and the number of entries of i are at most `n`, for every sender i."""
+    senders = [s for (s, _), _ in entries]
+    return all(size <= n and senders.count(s) <= n for s, size in destination_counts(entries).items())
+
+
+def nd_below_n_if_empty(entries: Entries, n: int) -> bool:
+    """Return whether nd_i < `n` for every sender i that has an empty entry."""
+    sizes = destination_counts(entries)
+    return all(D or sizes[s] < n for (s, _), D in entries)
+
+
+def missing_required_entries(entries: Entries, required: frozenset[Fact]) -> set[MessageId]:
+    """Return the messages that have required facts but no entry, although a newer message of their sender has one."""
+    newest, stored = newest_clocks(entries), {st for st, _ in entries}
+    return {m for m, _ in required if m not in stored and m[1] < newest.get(m[0], 0)}
+
+
+def required_on_packet(packet: Packet, past: Past) -> frozenset[Fact]:
+    """Return the facts required on a copy, except about its own message. `past` is the past before the send."""
+    return required_on_copy(Sent(packet.message, past), packet.to)
+
+
+def find_sent(event: Any, past: Past) -> Sent | None:
+    """Find in `past` the message that `event` sends or receives; None if it is not there."""
+    message = event.message if isinstance(event, Packet) else event
+    return next((s for s in past.sent if s.shown == message), None)
+
+
+def known_before_event(process: int, event: Any, past: Past) -> frozenset[MessageId]:
+    """Return the messages in the process's causal past before the event, given `past`, its past after the event."""
+    current, sent_or_delivered_here = find_sent(event, past), []
+    for s in past.sent:
+        sent_here = s.message.sender == process and (s != current or isinstance(event, Packet))
+        if sent_here or (s != current and (s.id, process) in past.delivered):
+            sent_or_delivered_here.append(s)
+    return frozenset(known.id for s in sent_or_delivered_here for known in s.past.sent | {s})
+
+
+def outgoing_entries(model: Any, before: Any, message: Message) -> Iterator[Entries]:
+    """Yield the sets of entries that leave a send: the new LOG, and the O_M of each copy."""
+    steps: Any = model.send(before, message)
+    for step in [steps] if isinstance(steps, Step) else steps or ():
+        after: Any = step.state
+        yield after.LOG
+        yield from (packet.control for packet in step.packets)

@@ -1,0 +1,29 @@
+"""The registry of the papers' claims: the decorator `claim` stores each predicate in `CLAIMS` under its id."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from precede.checker.core.claims import Claim as Claim
+from precede.checker.core.claims import Predicate
+
+CLAIMS: dict[str, Claim] = {}
+
+
+def claim(id: str, *models: str, statement: str) -> Callable[[Predicate], Predicate]:
+    """Register the decorated function as the claim `id` about `models` (names in the catalog)."""
+
+    def register(predicate: Predicate) -> Predicate:
+        assert id not in CLAIMS, id
+        CLAIMS[id] = Claim(id, models, statement, predicate)
+        return predicate
+
+    return register
+
+
+def claims_about(*models: str) -> Callable[[str, str], Callable[[Predicate], Predicate]]:
+    """Return a shorthand for `claim` about these models, which takes only the id and the statement."""
+    return lambda id, statement: claim(id, *models, statement=statement)
+
+
+ks_claim, jang_claim, gk_claim, sa_claim = map(claims_about, ("ks", "jang", "gk", "sa"))

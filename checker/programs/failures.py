@@ -1,0 +1,125 @@
+"""Reports a program's failure in one line, and writes a file of inputs that reproduces it without precede."""
+
+from __future__ import annotations
+
+import shlex
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from typing import Any
+
+from precede.checker.core.external import excerpt
+from precede.checker.support.errors import ModelError, PrecedeError
+from .child import ChildProcess, ProgramExited
+from .nodes import Request, UnknownMessage
+from .protocol import LOGGING_ADVICE, MalformedReply, ProtocolViolation, ReportedFailure, is_same_json, parse_reply
+
+NONDETERMINISM_ADVICE = "an answer must not depend on random numbers, the time, threads or the order of a hash table"
+RESET_ADVICE = "init must reset everything"
+EXTRA_LINE_WAIT_SECONDS = 0.03
+"""During diagnosis, the time to wait for an unexpected second line after a reply."""
+MAX_EXTRA_LINE_WAITS = 20
+
+
+class ProgramError(PrecedeError):
+    """A program hung, exited or broke the protocol. `inputs` is the file that reproduces it, if one was written."""
+
+    exit_code = ModelError.exit_code
+    inputs: Path | None = None
+    is_rejection = is_step_failure = False
+    """Whether it may have misread its input; whether it ended or reported an error after `init`, in a step of a run."""
+    is_unknown_message = False
+    """Whether the program used a message that no packet has brought it, unless packets are batches."""
+    is_guessed = False
+    """Whether the inputs came from a guess of the program's states, so that perhaps no run has them."""
+    report: Any = None
+    """The outcome of the check, if `check` has found the shortest run to the failure."""
+
+    @property
+    def trace(self) -> Any:
+        """The `Trace` of the shortest run to the failure; None if there is none."""
+        return None if self.report is None else self.report.trace
+
+
+class NondeterministicReply(ProtocolViolation):
+    """The program gave two different replies to the same inputs."""
+
+    def __init__(self, first: bytes, then: bytes) -> None:
+        replies = format_reply_pair(first, then)
+        super().__init__(f"answered differently to the same inputs ({replies})", NONDETERMINISM_ADVICE)
+
+
+def format_reply_pair(first: bytes, then: bytes) -> str:
+    """Format two replies for an error message; long ones start shortly before their first difference."""
+    common = next((i for i, (a, b) in enumerate(zip(first, then, strict=False)) if a != b), 0)
+    one, other = (excerpt(b"..." + line[common - 30 :] if common > 60 else line, 90) for line in (first, then))
+    return f"first {one}, then {other}"
+
+
+def extra_line_violation(line: bytes) -> ProtocolViolation:
+    """Return the protocol violation for an output line that answers no input."""
+    try:
+        parse_reply(line)
+    except ProtocolViolation as violation:
+        return violation
+    advice = f"answer with exactly one line; {LOGGING_ADVICE}"
+    return MalformedReply(f"printed a second line for one input ({excerpt(line)})", advice)
+
+
+def build_program_error(
+    command: str, violation: ProtocolViolation, request: Request, lines: Iterable[bytes] | None = None
+) -> ProgramError:
+    """Build the error for a violation in the reply to `request`. Writes its inputs, or `lines`, to a temporary file."""
+    text = f"the program {violation.what} after: {request.describe()}; {violation.advice}"
+    if isinstance(violation, MalformedReply):
+        text = f"the program {violation.what}; {violation.advice} (after: {request.describe()})"
+    try:
+        with tempfile.NamedTemporaryFile(prefix="precede-inputs-", suffix=".jsonl", delete=False) as file:
+            file.writelines(line + b"\n" for line in lines or request.lines())
+    except OSError as failure:
+        return ProgramError(f"{text} (the inputs could not be saved: {failure.strerror})")
+    error = ProgramError(f"{text}. To see it: {command} < {shlex.quote(file.name)}")
+    error.inputs = Path(file.name)
+    error.is_unknown_message = isinstance(violation, UnknownMessage)
+    error.is_rejection = isinstance(violation, ProgramExited | MalformedReply | ReportedFailure)
+    error.is_step_failure = isinstance(violation, ProgramExited | ReportedFailure) and request.before is not None
+    return error
+
+
+def diagnose_failure(
+    command: str,
+    start: Callable[[], ChildProcess],
+    violation: ProtocolViolation,
+    request: Request,
+    earlier: Sequence[Request],
+) -> ProgramError:
+    """Like `build_program_error`, but first try to reproduce the failure on fresh instances made by `start`.
+
+    If those do not fail, the cause may lie in the `earlier` requests to the same instance, so the file includes them.
+    """
+    exited_after_others = isinstance(violation, ProgramExited) and bool(earlier)
+    if not isinstance(violation, NondeterministicReply | MalformedReply) and not exited_after_others:
+        return build_program_error(command, violation, request)
+    answers = []
+    for attempt in (request, *earlier[-1:], request):
+        child = start()
+        try:
+            path = attempt.before.path() if attempt.before else ()
+            for index, step in enumerate([*map(Request.leading_to, path), attempt]):
+                answer = parse_reply(child.request(step.line)).line
+                time.sleep(EXTRA_LINE_WAIT_SECONDS if index < MAX_EXTRA_LINE_WAITS else 0)
+                if child.read() or child.lines:
+                    raise extra_line_violation(child.lines[0])
+            answers.append(answer)
+        except ProtocolViolation as reproduced:
+            return build_program_error(command, reproduced, step)
+        finally:
+            child.close()
+    if not is_same_json(answers[0], answers[-1]):
+        return build_program_error(command, violation, request, request.lines() * 2)
+    addition = f", and {RESET_ADVICE}"
+    if not isinstance(violation, NondeterministicReply):
+        addition = f"; these inputs alone do not cause it, so the file has earlier ones too ({RESET_ADVICE})"
+    lines = [line for sent in (*earlier, request) for line in sent.lines()]
+    return build_program_error(command, ProtocolViolation(violation.what, violation.advice + addition), request, lines)

@@ -1,0 +1,227 @@
+"""Adapts an external program to the `Model` interface, so that every search can explore it.
+
+A state (`Node`) is the sequence of inputs that a process has been given. A *signal* is a control message.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shlex
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from itertools import islice
+from pathlib import Path
+
+from precede.checker.core.external import MAX_TIMERS, ExternalProgram, Recording
+from precede.checker.support.errors import UsageError
+from precede.models import Message, Model, Packet, Signal, Step
+from .child import ChildProcess
+from .control import CLOCK
+from .nodes import Input, Jump, Node, collect_exchanges
+from .protocol import JUMP_MILLISECONDS, JUMP_NAMES, MAELSTROM
+from .reply_cache import LiveReplies, ReplyCache, node_of
+
+DEFAULT_REPLY_TIMEOUT = 5.0
+DEFAULT_TIMERS = 1
+
+
+@dataclass(frozen=True, eq=False)
+class Program(ExternalProgram):
+    """The external program that `command` starts. It accepts every packet on arrival, and buffers early ones itself.
+
+    `merge_states`: count states as one when the program reports the same `state` in them. `timers`: how often a timer
+    may fire until its process sends or delivers a new message, and how often its clock may jump. `answer_limit`:
+    seconds to wait for one reply. `atomic`: the deliveries of one reply are a set. The steps raise ProgramError. Use it
+    in a `with` block to terminate its processes.
+    """
+
+    direct = False
+    load = "broadcast"
+    claims = ("CausalOrder", "Delivery", "Integrity")
+
+    command: str
+    merge_states: bool = False
+    timers: int = DEFAULT_TIMERS
+    answer_limit: float = DEFAULT_REPLY_TIMEOUT
+    atomic: bool = False
+
+    @property
+    def title(self) -> str:  # type: ignore[override]
+        """The command."""
+        return self.command
+
+    @property
+    def words(self) -> list[str]:
+        """The command, split as a shell would split it. Raises UsageError."""
+        try:
+            words = shlex.split(self.command.replace("\\", "/") if os.sep == "\\" else self.command)
+        except ValueError as error:
+            raise UsageError(f"--program {self.command}: {str(error).lower()}") from None
+        if not words:
+            raise UsageError('--program: give the command that starts the program, such as "python3 node.py"')
+        return words
+
+    @cached_property
+    def answers(self) -> ReplyCache:
+        """The cache of the program's replies."""
+        cache = ReplyCache(self.command, partial(ChildProcess, self.words, self.answer_limit), self.merge_states)
+        cache.is_atomic = self.atomic
+        return cache
+
+    @cached_property
+    def digest(self) -> str:
+        """Sixteen hexadecimal digits that change with the command and with the files that it names."""
+        hasher = hashlib.sha256(os.fsencode(self.command))
+        for path in map(Path, self.words):
+            with suppress(OSError, ValueError):
+                if path.is_file():
+                    with path.open("rb") as file:
+                        hasher.update(hashlib.file_digest(file, "sha256").digest())
+        return hasher.hexdigest()[:16]
+
+    def __enter__(self) -> Program:
+        return self
+
+    def __exit__(self, *raised: object) -> None:
+        self.answers.close()
+
+    def start(self, me: int, processes: int) -> Node:
+        """Send the input `init`, and return the initial state."""
+        return self.answers.root(me, processes)
+
+    def send(self, state: Node, message: Message) -> tuple[Step, ...]:
+        """Send the input `send`, and return the program's step."""
+        return self._take(state, message)
+
+    def receive(self, state: Node, packet: Packet) -> tuple[Step, ...]:
+        """Send the input `receive`, and return the program's step."""
+        return self._take(state, packet)
+
+    def signal(self, state: Node, signal: Signal) -> tuple[Step, ...]:
+        """Send the input `receive` for a packet without a message, and return the program's step."""
+        return self._take(state, signal)
+
+    def internal(self, state: Node) -> tuple[Step, ...]:
+        """Send the input `timer` if the timer may fire, and return the program's step."""
+        steps = self._take(state, None) if self.may_fire(state) else ()
+        if steps and state.fired + 1 == self.timers and _is_waiting_maelstrom_node(state):
+            return tuple(step for step in steps if not step.packets)  # empty gossip multiplies runs: it counts twice
+        return steps
+
+    def ask_ahead(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
+        """Prefetch the replies to these (state, input) pairs in one batch, which is much faster than one by one."""
+        pairs = [(n, e) for n, e in wanted if n.reply.error is None and (e is not None or self.may_fire(n))]
+        self.answers.prefetch(pairs, interrupted)
+        if CLOCK in self.answers.remarks and not interrupted():
+            pairs = [(node, event) for node, event in pairs if self._may_jump(self.answers.step(node, event))]
+            jumps = [(node, jump) for node, event in pairs for jump in (Jump(event), *_list_short_jumps(event))]
+            self.answers.prefetch(jumps, interrupted)
+
+    def is_maelstrom(self, processes: int) -> bool:
+        """Return whether the program is the adapter for Maelstrom's nodes."""
+        return self.start(1, processes).reply.workload == MAELSTROM
+
+    def record(self, states: Iterable[Iterable[object]]) -> Recording:
+        """Build the recording of a run. `states` has the initial states, and then the new states of each step."""
+        exchanges = tuple(collect_exchanges(states))
+        return Recording(self.command, self.merge_states, self.timers, exchanges, self.atomic, self.answers.batches)
+
+    def prepare_replay(self, recording: Recording, expects_failure: bool) -> Program:
+        """Return this program with the options of a recording. With `expects_failure`, failing is a step of a run."""
+        program = replace(self, merge_states=recording.merge_states, timers=recording.timers, atomic=recording.atomic)
+        program.answers.batches = recording.batches
+        if expects_failure:
+            program.answers.tolerate_failures()
+        return program
+
+    def _take(self, state: Node, event: Input) -> tuple[Step, ...]:
+        """Return the step on an input and, if it reads the clock, the same step after a jump of the clock.
+
+        A jump before a step that does not read the clock could as well come after it, and is left out. The first
+        shorter jump that has another effect than both none and a year gives a third step.
+        """
+        if state.reply.error is not None:
+            return ()
+        step = self.answers.step(state, event)
+        if not self._may_jump(step):
+            return (step,)
+        steps = step, self.answers.step(state, Jump(event))
+        others = (self.answers.step(state, jump) for jump in _list_short_jumps(event))
+        return (*steps, *islice((other for other in others if self._has_new_effect(other, steps)), 1))
+
+    def _has_new_effect(self, step: Step, known: Sequence[Step]) -> bool:
+        """Return whether a step differs from the known ones in more than packet bodies, which may hold times."""
+        replies = (node_of(each).reply for each in (step, *known))
+        new, *old = ((one.delivered, [packet.to for packet in one.packets], one.error) for one in replies)
+        return new not in old
+
+    def _may_jump(self, step: Step) -> bool:
+        node = node_of(step)
+        return node.reads_clock and len(node.jumps) < self.timers and self.answers.has_stamps
+
+    def may_fire(self, state: Node) -> bool:
+        """Return whether the timer is set, and the bound `timers` lets it fire."""
+        return state.timer and state.fired < self.timers
+
+    def control_bytes(self, packet: Packet) -> int:
+        """Return the length of the packet's body as compact JSON."""
+        return len(packet.control.text)
+
+    def signal_bytes(self, signal: Signal) -> int:
+        """Return the length of the signal's body as compact JSON."""
+        return len(signal.control.text)
+
+
+def as_program(model: Model) -> Program | None:
+    """Return the model if it is a program; else None."""
+    return model if isinstance(model, Program) else None
+
+
+def _list_short_jumps(event: Input) -> list[Jump]:
+    """Return the jumps of less than a year before an input. A send gets none, since it mostly just notes the time."""
+    return [] if isinstance(event, Message) else [Jump(event, each) for each in JUMP_NAMES if each < JUMP_MILLISECONDS]
+
+
+def _is_waiting_maelstrom_node(node: Node) -> bool:
+    """Return whether `node` is a state of a Maelstrom node that has no message yet."""
+    return node.root.reply.workload == MAELSTROM and not any(each.reply.delivered for each in node.ancestors())
+
+
+class LiveProgram(Program):
+    """A program in one simulated run, where each state gets only one next input."""
+
+    def _may_jump(self, step: Step) -> bool:
+        return False
+
+    @cached_property
+    def answers(self) -> ReplyCache:
+        """The program's replies, from one running instance for each process."""
+        return LiveReplies(self.command, partial(ChildProcess, self.words, self.answer_limit))
+
+
+def build_program(
+    program: str | os.PathLike[str] | Sequence[str | os.PathLike[str]] | None,
+    merge_states: bool = False,
+    timers: int | None = None,
+    answer_limit: float | None = None,
+    atomic: bool = False,
+) -> Program | None:
+    """Build the `Program` that the user's options describe; None without a command. Raises UsageError."""
+    if program is None:
+        options = {"--merge-states": merge_states or None, "--timers": timers, "--answer-limit": answer_limit}
+        options["--atomic"] = atomic or None
+        for option, value in options.items():
+            if value is not None:
+                raise UsageError(f"{option} is about a program: give --program COMMAND")
+        return None
+    if timers is not None and not 0 <= timers <= MAX_TIMERS:
+        raise UsageError(f"--timers {timers}: give 0 to {MAX_TIMERS}")
+    if answer_limit is not None and not answer_limit > 0:
+        raise UsageError(f"--answer-limit {answer_limit}: give a positive number of seconds")
+    if not isinstance(program, str):
+        program = shlex.join(map(str, [Path(program).absolute()] if isinstance(program, os.PathLike) else program))
+    timers = DEFAULT_TIMERS if timers is None else timers
+    return Program(program, merge_states, timers, answer_limit or DEFAULT_REPLY_TIMEOUT, atomic)

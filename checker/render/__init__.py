@@ -1,0 +1,15 @@
+"""Results and runs for people: `report` words a result, `run_report` a run, and the rest draws space-time diagrams.
+
+As text: `draw_text` draws a `Chart`, which knows nothing of models; `chart_of` makes one from a trace. `abridge`
+shortens a chart, and `lanes` positions it.
+
+As SVG: `layout` positions a trace, `marks` and `style` define the symbols, `svg` builds the elements, and `renderer`
+assembles the picture.
+"""
+
+from .chart import Arrow, Chart, Row, Wait
+from .renderer import draw_diagram
+from .text import draw_text
+from .trace_chart import chart_of
+
+__all__ = ["Arrow", "Chart", "Row", "Wait", "chart_of", "draw_diagram", "draw_text"]

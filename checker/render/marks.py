@@ -1,0 +1,227 @@
+"""Draws the SVG symbols ("marks") for sends, deliveries, faults and waits, and the legend that explains them.
+
+A `Role` gives the colour and line style: ordinary, signal (control message), or part of the violation. A packet *waits*
+while its receiver refuses it; a message is *held* from its receipt to its delivery. A *joint* step involves all
+processes. The functions for single marks take the centre (x, y) and return SVG elements.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.values import printable
+from .layout import LANE_HEIGHT, MARGIN, MAX_SQUARES, SQUARE_SPACING, Bar, Layout
+from .style import (
+    MUTED_COLOUR,
+    OFFENDER,
+    ORDINARY,
+    OVERTAKEN,
+    RING_RADIUS,
+    SIGNAL,
+    TEXT_COLOUR,
+    Role,
+    arrow_head,
+    violation_position,
+)
+from .svg import Attributes, average_char_width, element, format_points, group, halo, line, text
+
+BAR_HEIGHT = LANE_HEIGHT - 3
+FAULT_COLOUR = "#8f1d1d"
+
+
+def send_mark(x: float, y: float, role: Role) -> list[str]:
+    """Draw a send: a filled disc."""
+    return [element("circle", cx=x, cy=y, r=5, fill=ink_colour(role), stroke="#ffffff", stroke_width=1.2)]
+
+
+def deliver_mark(x: float, y: float, role: Role) -> list[str]:
+    """Draw a delivery: a white square."""
+    ink = ink_colour(role)
+    return [element("rect", x=x - 5, y=y - 5, width=10, height=10, fill="#ffffff", stroke=ink, stroke_width=2)]
+
+
+def arrival_mark(x: float, y: float, role: Role) -> list[str]:
+    """Draw the receipt of a packet without a delivery: a small white disc."""
+    return [element("circle", cx=x, cy=y, r=4, fill="#ffffff", stroke=ink_colour(role), stroke_width=1.6)]
+
+
+def signal_mark(x: float, y: float, role: Role = SIGNAL) -> list[str]:
+    """Draw the receipt of a signal (control message): a disc smaller than that of an arrival."""
+    return [element("circle", cx=x, cy=y, r=3, fill="#ffffff", stroke=SIGNAL.colour, stroke_width=1.4)]
+
+
+def internal_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw an internal step: a diamond."""
+    return [element("polygon", points=format_points((x, y - 6), (x + 6, y), (x, y + 6), (x - 6, y)), fill=MUTED_COLOUR)]
+
+
+def joint_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw one process's part in a joint step: a white diamond, which lies on a double line."""
+    corners = format_points((x, y - 7), (x + 7, y), (x, y + 7), (x - 7, y))
+    return [element("polygon", points=corners, fill="#ffffff", stroke=MUTED_COLOUR, stroke_width=1.8)]
+
+
+def crash_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw a crash: a bold cross."""
+    return cross_mark(x, y, 6, 3)
+
+
+def restart_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw a restart: a triangle that points to the right."""
+    corners = format_points((x - 4, y - 7), (x + 8, y), (x - 4, y + 7))
+    return [element("polygon", points=corners, fill="#ffffff", stroke=FAULT_COLOUR, stroke_width=2)]
+
+
+def lost_mark(x: float, y: float) -> list[str]:
+    """Draw the loss of a packet: a cross at the end of its arrow."""
+    return cross_mark(x, y, 4.5, 2.2)
+
+
+def duplicate_mark(x: float, y: float) -> list[str]:
+    """Draw the duplication of a packet: a circled 2."""
+    disc = element("circle", cx=x, cy=y, r=7, fill="#ffffff", stroke=FAULT_COLOUR, stroke_width=1.4)
+    return [disc, text(x, y + 3.5, "2", font_size=10, font_weight="700", fill=FAULT_COLOUR, text_anchor="middle")]
+
+
+def cross_mark(x: float, y: float, size: float, width: float) -> list[str]:
+    """Draw a diagonal cross."""
+    style: Attributes = {"stroke": FAULT_COLOUR, "stroke_width": width, "stroke_linecap": "round"}
+    return [
+        line(x - size, y - size, x + size, y + size, **style),
+        line(x - size, y + size, x + size, y - size, **style),
+    ]
+
+
+MARKS: dict[str, Callable[[float, float, Role], list[str]]] = {
+    "send": send_mark,
+    "delivery": deliver_mark,
+    "arrival": arrival_mark,
+    "signal": signal_mark,
+    "internal": internal_mark,
+    "joint": joint_mark,
+    "crash": crash_mark,
+    "restart": restart_mark,
+    "none": lambda x, y, role: [],
+}
+
+
+def delivery_squares(x: float, y: float, roles: list[Role], is_delivery: bool) -> list[str]:
+    """Draw a square for each delivery of a step: right of the step's mark, or at it if that is a delivery."""
+    xs = [x + SQUARE_SPACING * (i + (not is_delivery)) for i in range(len(roles))]
+    return [part for at, role in zip(xs, roles[:MAX_SQUARES], strict=False) for part in deliver_mark(at, y, role)]
+
+
+def violation_mark(x: float, y: float, title: str) -> str:
+    """Draw a double ring where the property is violated."""
+    rings = [
+        element("circle", cx=x, cy=y, r=r, fill="none", stroke=OFFENDER.colour, stroke_width=1.8)
+        for r in (RING_RADIUS - 4, RING_RADIUS)
+    ]
+    return group(title, *rings, class_="violation")
+
+
+def wait_bar(x1: float, x2: float, y: float, process_y: float, bar: Bar, role: Role, name: str) -> list[str]:
+    """Draw a hatched bar for a waiting packet or a held message, below the process's line and joined to it at both
+    ends. A cross at its end shows that the waiting packet is lost."""
+    kind = "held" if bar.is_held else "wait"
+    body = element(
+        "rect", x=x1, y=y, width=x2 - x1, height=BAR_HEIGHT, rx=3,
+        fill=f"url(#{kind}-{role.id})", stroke=role.colour, stroke_width=1,
+    )  # fmt: skip
+    ties = [line(x1 + 0.5, process_y, x1 + 0.5, y + 3, stroke=role.colour, stroke_width=1.2)]
+    if bar.until is not None and not bar.is_lost:
+        ties.append(line(x2 - 0.5, process_y, x2 - 0.5, y + 3, stroke=role.colour, stroke_width=1.2))
+    ink = ink_colour(role)
+    label = text(x1 + 5, y + BAR_HEIGHT - 3.5, name, font_size=10.5, font_weight="600", fill=ink, **halo(4))
+    return [*ties, body, *(lost_mark(x2, y + BAR_HEIGHT / 2) if bar.is_lost else ()), label]
+
+
+def ink_colour(role: Role) -> str:
+    """Return the colour of a mark or a name."""
+    return TEXT_COLOUR if role is ORDINARY else role.colour
+
+
+LEGEND_ROW_HEIGHT = 28
+SYMBOL_WIDTH = 46
+LEGEND_FONT_SIZE = 12
+
+_OFFENDER_CAPTIONS = {
+    "CausalOrder": "delivered too early",
+    "Delivery": "can never be delivered",
+    "NoNeedlessDelay": "held back although it could be delivered",
+    "Minimality": "the message that the wrong fact is about",
+    "Synchronous": "cannot be drawn as an instant",
+    "Integrity": "delivered twice",
+}
+_STEP_CAPTIONS = {
+    "internal": "step of a process by itself",
+    "joint": "step of all processes together",
+    "crash": "crash",
+    "restart": "restart in the initial state",
+}
+
+
+def draw_legend(trace: Trace, layout: Layout) -> tuple[list[str], float]:
+    """Return the legend's SVG elements, from y = 0 down, and its height. It lists only the symbols in use."""
+    width = layout.width
+    elements: list[str] = [line(MARGIN, 0, width - MARGIN, 0, stroke="#e4e7eb")]
+    x, y = float(MARGIN), float(LEGEND_ROW_HEIGHT)
+    for mark, words in _legend_entries(trace, layout):
+        entry_width = SYMBOL_WIDTH + average_char_width(LEGEND_FONT_SIZE) * len(words) + 24
+        if x > MARGIN and x + entry_width > width - MARGIN:
+            x, y = float(MARGIN), y + LEGEND_ROW_HEIGHT
+        elements.append(element("g", *mark, transform=f"translate({round(x, 1):g} {y:g})"))
+        elements.append(text(x + SYMBOL_WIDTH, y + 4, words, font_size=LEGEND_FONT_SIZE, fill=TEXT_COLOUR))
+        x += entry_width
+    return elements, y + LEGEND_ROW_HEIGHT / 2
+
+
+def _legend_entries(trace: Trace, layout: Layout) -> list[tuple[list[str], str]]:
+    shapes = {mark.shape for mark in layout.marks}
+    kinds = {step.kind for step in trace.steps}
+    arrows = layout.arrows
+    entries = [(send_mark(18, 0, ORDINARY), "send"), (deliver_mark(18, 0, ORDINARY), "delivery")]
+    if "arrival" in shapes:
+        entries.append((arrival_mark(18, 0, ORDINARY), "arrival without a delivery"))
+    if any(a.message is None for a in arrows):
+        entries.append((_sample_arrow(SIGNAL, SIGNAL.dashes, hollow=True), "signal: a packet of the protocol itself"))
+    entries += [(MARKS[shape](18, 0, ORDINARY), words) for shape, words in _STEP_CAPTIONS.items() if shape in shapes]
+    if any(not bar.is_held for bar in layout.bars):
+        entries.append((_sample_bar(is_held=False), "has arrived and waits for its delivery condition"))
+    if any(bar.is_held for bar in layout.bars):
+        entries.append((_sample_bar(is_held=True), "has been taken and is kept until its delivery"))
+    if "duplicate" in kinds:
+        entries.append((duplicate_mark(18, 0), "a packet is duplicated"))
+    if "lose" in kinds:
+        entries.append((lost_mark(18, 0), "a packet is lost"))
+    if any(a.is_in_transit and a.message is not None for a in arrows):
+        entries.append((_sample_arrow(ORDINARY, dashes="3 4", hollow=True), "still in transit when the run ends"))
+    return entries + _violation_entries(trace)
+
+
+def _violation_entries(trace: Trace) -> list[tuple[list[str], str]]:
+    violation = trace.violation
+    if violation is None:
+        return []
+    entries: list[tuple[list[str], str]] = []
+    property = printable(violation.property)
+    if violation.message:
+        what = _OFFENDER_CAPTIONS.get(violation.property, f"the message that {property} is about")
+        entries.append((_sample_arrow(OFFENDER), f"{trace.names.message(violation.message)}: {what}"))
+    if violation.before:
+        what = "crosses it" if violation.property == "Synchronous" else "should have been delivered before"
+        entries.append((_sample_arrow(OVERTAKEN, OVERTAKEN.dashes), f"{trace.names.message(violation.before)}: {what}"))
+    if violation_position(trace) is not None:
+        entries.append(([violation_mark(18, 0, "violated")], f"here {property} is violated"))
+    return entries
+
+
+def _sample_bar(is_held: bool) -> list[str]:
+    return wait_bar(2, 38, -7, -7, Bar(None, 0, 0, None, is_held), ORDINARY, "")[-2:-1]
+
+
+def _sample_arrow(role: Role, dashes: str = "", hollow: bool = False) -> list[str]:
+    dashed: Attributes = {"stroke_dasharray": dashes} if dashes else {}
+    shaft = line(0, 0, 34, 0, stroke=role.colour, stroke_width=role.width, **dashed)
+    return [shaft, arrow_head(0, 0, 38, 0, role, 0, hollow)]

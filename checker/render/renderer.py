@@ -1,0 +1,312 @@
+"""Renders a trace as a space-time diagram: a line per process, time to the right, packets as arrows, waits as bars.
+
+A *mark* is the symbol of a step. A `Role` is a packet's style: ordinary, control message, or part of the violation.
+"""
+
+from __future__ import annotations
+
+import textwrap
+
+from precede.checker.core.trace.data import Trace, TraceStep
+from precede.checker.core.trace.signals import name_packet
+from precede.checker.core.trace.text import describe_loop, heading_lines
+from precede.checker.core.trace.values import diff_values, format_record
+from precede.checker.support.errors import UsageError
+from .layout import (
+    CAPTION_FONT_SIZE,
+    CAPTION_LINE_HEIGHT,
+    LABEL_FONT_SIZE,
+    LOOP_HEIGHT,
+    MARGIN,
+    NAME_LINE_HEIGHT,
+    SELF_ARROW_HEIGHT,
+    TOP_Y,
+    Arrow,
+    Bar,
+    Label,
+    Layout,
+    PlacedLabels,
+    StepMark,
+    compute_layout,
+    place_labels,
+    wrap_caption,
+)
+from .marks import MARKS, delivery_squares, draw_legend, duplicate_mark, ink_colour, lost_mark, violation_mark, wait_bar
+from .style import (
+    MUTED_COLOUR,
+    ORDINARY,
+    SIGNAL,
+    TEXT_COLOUR,
+    Role,
+    arrow_head,
+    hatch_patterns,
+    role_of,
+    violation_position,
+)
+from .svg import FONT, Attributes, average_char_width, element, escape_text, group, halo, line, shorten_name, text
+
+PROCESS_LINE_COLOUR = "#8896a4"
+HEADING_LINE_HEIGHT = 19
+MAX_STEPS_DRAWN = 300
+MAX_HEADING_LENGTH = 500
+
+
+def _draw_background(trace: Trace, layout: Layout) -> list[str]:
+    """Draw the process lines, a numbered grid line for each step, a lasso's loop, and the end of the run."""
+    first, last, end = TOP_Y, layout.below - 16, layout.end
+    parts = [text(end + 4, first - 7, "end", font_size=10.5, fill=MUTED_COLOUR)]
+    parts.append(element("rect", x=end, y=first, width=layout.right - end, height=last - first, fill="#f5f7fa"))
+    parts += _draw_loop(trace, layout, first, last)
+    for i in range(len(trace.steps)):
+        parts.append(line(layout.x(i), first, layout.x(i), last, stroke="#eef1f4"))
+        parts.append(text(layout.x(i), first - 7, str(i + 1), font_size=10.5, fill=MUTED_COLOUR, text_anchor="middle"))
+    for p, y in enumerate(layout.rows, 1):
+        for x1, x2, is_down in _process_line_segments(trace, layout, p):
+            dashes: Attributes = {"stroke_dasharray": "1 7"} if is_down else {}
+            parts.append(line(x1, y, x2, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, **dashes))
+        parts.append(
+            line(end, y, layout.right, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, stroke_dasharray="2 4")
+        )
+        name = shorten_name(trace.names.process(p))
+        parts.append(text(MARGIN, y + 4.5, name, font_size=LABEL_FONT_SIZE, font_weight="600", fill=TEXT_COLOUR))
+    for i, step in enumerate(trace.steps):
+        if step.kind == "joint":
+            ends = (layout.y(step.processes[0]), layout.y(step.processes[-1]))
+            parts += [line(layout.x(i) + d, ends[0], layout.x(i) + d, ends[1], stroke=MUTED_COLOUR) for d in (-2, 2)]
+    parts.append(text(MARGIN, first - 7, "step", font_size=10.5, fill=MUTED_COLOUR))
+    return parts
+
+
+def _process_line_segments(trace: Trace, layout: Layout, process: int) -> list[tuple[float, float, bool]]:
+    """Split a process's line at crashes and restarts, into (start x, end x, whether it is down)."""
+    parts, since, is_down = [], layout.left, False
+    for i, step in enumerate(trace.steps):
+        if step.kind in ("crash", "restart") and step.process == process:
+            parts.append((since, layout.x(i), is_down))
+            since, is_down = layout.x(i), step.kind == "crash"
+    return [*parts, (since, layout.end, is_down)]
+
+
+def _draw_loop(trace: Trace, layout: Layout, first: float, last: float) -> list[str]:
+    """Shade the steps that repeat for ever, and draw an arrow from the end back to the first of them."""
+    if trace.loop is None:
+        return []
+    x1, x2, y = layout.x(trace.loop - 0.5), layout.end, layout.below + LOOP_HEIGHT / 2
+    style: Attributes = {"stroke": TEXT_COLOUR, "stroke_width": 1.6}
+    caption = f"{describe_loop(trace).lower()} for ever"
+    return [
+        element("rect", x=x1, y=first, width=x2 - x1, height=last - first, fill="#fdf3d7"),
+        line(x2, last, x2, y, **style),
+        line(x2, y, x1, y, **style),
+        line(x1, y, x1, last, **style),
+        arrow_head(x1, y, x1, last, ORDINARY, 0, hollow=False),
+        text(x2 - 6, y - 5, caption, font_size=12, font_weight="600", fill=TEXT_COLOUR, text_anchor="end", **halo(3.5)),
+    ]
+
+
+def draw_diagram(trace: Trace, heading: bool = True) -> str:
+    """Return the diagram as a deterministic, self-contained SVG document, with all text from the trace escaped.
+
+    Raises UsageError for a run of more than `MAX_STEPS_DRAWN` steps, which would be illegible.
+    """
+    if len(trace.steps) > MAX_STEPS_DRAWN:
+        raise UsageError(
+            f"a diagram of {len(trace.steps)} steps would not be legible, at most {MAX_STEPS_DRAWN} are drawn; "
+            "`precede trace show FILE` prints longer runs"
+        )
+    layout = compute_layout(trace)
+    head, top = _draw_heading(trace, layout.width) if heading else ([], 0.0)
+    legend, legend_height = draw_legend(trace, layout)
+    height = top + layout.bottom + legend_height + MARGIN
+    svg = element(
+        "svg",
+        element("title", escape_text("; ".join(heading_lines(trace)))),
+        element("defs", *hatch_patterns()),
+        element("rect", width=layout.width, height=height, fill="#ffffff"),
+        *head,
+        element("g", *_draw_body(trace, layout), transform=f"translate(0 {top:g})"),
+        element("g", *legend, transform=f"translate(0 {top + layout.bottom:g})"),
+        xmlns="http://www.w3.org/2000/svg",
+        role="img",
+        viewBox=f"0 0 {layout.width:g} {height:g}",
+        width=layout.width,
+        height=height,
+        font_family=FONT,
+    )
+    return svg + "\n"
+
+
+def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
+    """Return the heading's elements, wrapped to the width of the picture, and their height."""
+    lines = heading_lines(trace)
+    violated = next((i for i, content in enumerate(lines) if trace.violation and content.startswith("violates ")), -1)
+    elements: list[str] = []
+    y = 14.0
+    for i, content in enumerate(lines):
+        size = 17 if i == 0 else 14 if i == violated else 12.5
+        content = textwrap.shorten(content, MAX_HEADING_LENGTH, placeholder=" ...")
+        for part in textwrap.wrap(content, int((width - 2 * MARGIN) / average_char_width(size))) or [""]:
+            y += HEADING_LINE_HEIGHT + (3 if i in (0, violated) else 0)
+            fill = TEXT_COLOUR if i in (0, violated) else MUTED_COLOUR
+            weight = "600" if i in (0, violated) else "400"
+            elements.append(text(MARGIN, y, part, font_size=size, fill=fill, font_weight=weight))
+    return elements, round(y + 14)
+
+
+def _draw_body(trace: Trace, layout: Layout) -> list[str]:
+    """Return all elements between heading and legend, from the background to the foreground."""
+    order = sorted(layout.arrows, key=lambda a: (_z_order(role_of(trace, a.message, a.to)), a.sent, a.to))
+    labels = place_labels(trace, layout)
+    return [
+        *_draw_background(trace, layout),
+        *(_draw_bar(trace, layout, bar) for bar in layout.bars),
+        *(_draw_arrow(trace, layout, a, labels) for a in order),
+        *(_draw_step(trace, layout, i, labels) for i in range(len(trace.steps))),
+        *_draw_violation_ring(trace, layout),
+    ]
+
+
+def _z_order(role: Role) -> int:
+    return {SIGNAL.id: 0, ORDINARY.id: 1}.get(role.id, 2)
+
+
+def _draw_arrow(trace: Trace, layout: Layout, arrow: Arrow, labels: PlacedLabels) -> str:
+    role = role_of(trace, arrow.message, arrow.to)
+    (x1, y1), (x2, y2) = layout.arrow_start(arrow), layout.arrow_end(arrow)
+    style = _stroke_attributes(role, dashed=arrow.is_in_transit)
+    hollow = arrow.is_in_transit or role is SIGNAL
+    if y1 == layout.y(arrow.to) and not arrow.copied_from:
+        turn = ((x1 + x2) / 2, y1 - 2 * SELF_ARROW_HEIGHT)
+        if arrow.lost is not None and not arrow.waits:
+            turn = ((x1 + x2) / 2, y1 - SELF_ARROW_HEIGHT)
+        shaft = element("path", d=f"M{x1:g} {y1:g} Q{turn[0]:g} {turn[1]:g} {x2:g} {y2:g}", fill="none", **style)
+        head = arrow_head(*turn, x2, y2, role, _tip_gap(arrow), hollow)
+    elif bend := layout.bend(arrow):
+        turn = ((x1 + x2) / 2, (y1 + y2) / 2 + 2 * bend)
+        shaft = element("path", d=f"M{x1:g} {y1:g} Q{turn[0]:g} {turn[1]:g} {x2:g} {y2:g}", fill="none", **style)
+        head = arrow_head(*turn, x2, y2, role, _tip_gap(arrow), hollow)
+    else:
+        shaft = line(x1, y1, x2, y2, **style)
+        head = arrow_head(x1, y1, x2, y2, role, _tip_gap(arrow), hollow)
+    parts = [shaft, head]
+    if arrow.number in labels.in_transit:
+        parts.append(_draw_label(labels.in_transit[arrow.number], role))
+    if arrow.waits:
+        parts.append(element("circle", cx=x2, cy=y2, r=3.2, fill="#ffffff", stroke=role.colour, stroke_width=1.6))
+    return group(_arrow_tooltip(trace, arrow), *parts, class_="message" if arrow.message else "signal")
+
+
+def _draw_bar(trace: Trace, layout: Layout, bar: Bar) -> str:
+    role = role_of(trace, bar.message, bar.process)
+    title = _arrow_tooltip(trace, layout.arrow_of(bar.number)) if bar.number else _held_tooltip(trace, bar)
+    name = shorten_name(trace.names.message(bar.message))
+    parts = wait_bar(*layout.bar_edges(bar), layout.y(bar.process), bar, role, name)
+    return group(title, *parts, class_="held" if bar.is_held else "wait")
+
+
+def _draw_step(trace: Trace, layout: Layout, i: int, labels: PlacedLabels) -> str:
+    """Draw all marks of step `i`, grouped under one tooltip."""
+    parts: list[str] = []
+    for mark, label in zip(layout.marks, labels.marks, strict=True):
+        if mark.step == i:
+            parts += _draw_mark(trace, layout, mark, label)
+    step = trace.steps[i]
+    if step.taken is not None and step.kind in ("duplicate", "lose"):
+        arrow = layout.arrow_of(step.taken)
+        if step.kind == "duplicate":
+            parts += duplicate_mark(*layout.position_at(arrow, i))
+        elif not arrow.waits:
+            parts += lost_mark(*layout.arrow_end(arrow))
+    return group(_step_tooltip(trace, i), *parts, class_="event")
+
+
+def _draw_mark(trace: Trace, layout: Layout, mark: StepMark, label: Label) -> list[str]:
+    p, x, y = mark.process, layout.x(mark.step), layout.y(mark.process)
+    step = trace.steps[mark.step]
+    role = _send_style(trace, step) if mark.shape == "send" else role_of(trace, step.id or (0, 0), p)
+    roles = [role_of(trace, message, p) for message in mark.delivered]
+    is_delivery = mark.shape == "delivery"
+    parts = [] if is_delivery else MARKS[mark.shape](x, y, role)
+    parts += delivery_squares(x, y, roles, is_delivery)
+    if mark.text:
+        label_roles = [role, *roles] if mark.shape in ("send", "arrival") else [*roles, ORDINARY]
+        parts.append(_draw_label(label, next((r for r in label_roles if r is not ORDINARY), ORDINARY)))
+    baseline = y - 11 - (NAME_LINE_HEIGHT if mark.text else 0)
+    style: Attributes = {"font_size": CAPTION_FONT_SIZE, "fill": MUTED_COLOUR, "text_anchor": "middle", **halo(3)}
+    for number, words in enumerate(reversed(wrap_caption(mark.caption, layout.column))):
+        parts.append(text(x, baseline - CAPTION_LINE_HEIGHT * number, words, **style))
+    return parts
+
+
+def _draw_violation_ring(trace: Trace, layout: Layout) -> list[str]:
+    where = violation_position(trace)
+    if where is None or trace.violation is None:
+        return []
+    step, process = where
+    return [violation_mark(layout.x(step), layout.y(process), f"here {trace.violation.property} is violated")]
+
+
+def _send_style(trace: Trace, step: TraceStep) -> Role:
+    """Return the style of a send: that of its first highlighted copy, or the ordinary style."""
+    roles = [role_of(trace, p.message, p.to) for p in step.packets if p.message == step.id]
+    return next((role for role in roles if role is not ORDINARY), ORDINARY)
+
+
+def _draw_label(label: Label, role: Role) -> str:
+    weight, ink = "400" if role is ORDINARY else "700", ink_colour(role)
+    return text(label.x, label.y, label.text, font_size=LABEL_FONT_SIZE, font_weight=weight, fill=ink, **halo(3.5))
+
+
+def _stroke_attributes(role: Role, dashed: bool) -> Attributes:
+    style: Attributes = {"stroke": role.colour, "stroke_width": role.width}
+    if role.dashes or dashed:
+        style["stroke_dasharray"] = role.dashes or "3 4"
+    return style
+
+
+def _tip_gap(arrow: Arrow) -> float:
+    """Return the distance between the tip of an arrow and the centre of the mark that it points at."""
+    if arrow.waits or arrow.message is None:
+        return 4.5
+    return 6.5 if arrow.received is not None or arrow.lost is not None else 1
+
+
+def _arrow_tooltip(trace: Trace, arrow: Arrow) -> str:
+    packet = next(p for p in trace.steps[arrow.sent].packets if p.number == arrow.number)
+    verb = "sent" if arrow.copied_from is None else "duplicated"
+    what, process_name = name_packet(trace, packet), trace.names.place
+    lines = [f"{what} from {process_name(arrow.sender)} to {process_name(arrow.to)}: {verb} in step {arrow.sent + 1}"]
+    if arrow.waits_after is not None:
+        lines.append(f"has to wait after step {arrow.waits_after + 1}")
+    lines.append(_describe_packet_end(trace, arrow))
+    if not trace.is_of_log:
+        lines.append(f"control information: {format_record(packet.control)}")
+    return "\n".join(lines)
+
+
+def _describe_packet_end(trace: Trace, arrow: Arrow) -> str:
+    if arrow.lost is not None:
+        return f"lost in step {arrow.lost + 1}"
+    if arrow.received is None:
+        return "not received" if arrow.message is None else "not delivered"
+    is_delivered = (arrow.message, arrow.to) in trace.steps[arrow.received].delivered
+    return f"{'delivered' if is_delivered else 'received'} in step {arrow.received + 1}"
+
+
+def _held_tooltip(trace: Trace, bar: Bar) -> str:
+    until = "to the end" if bar.until is None else f"to step {bar.until + 1}"
+    what, where = trace.names.message(bar.message), trace.names.place(bar.process)
+    if not bar.is_held:
+        return f"{what} waits at its sender {where}: from step {int(bar.since) + 1} {until}"
+    return f"{what} has arrived at {where}: held from step {int(bar.since) + 1} {until}"
+
+
+def _step_tooltip(trace: Trace, i: int) -> str:
+    step = trace.steps[i]
+    lines = [f"step {i + 1}: {trace.label(step)}"]
+    for new in step.states:
+        own = f"{trace.names.process(new.process)}, " if len(step.states) > 1 else ""
+        is_reset = new.down or step.kind == "restart"
+        changes = [] if is_reset else diff_values(trace.state_before(i, new.process), new.state)
+        lines += [f"{own}{field}: {change}" for field, change in changes]
+    return "\n".join(lines)

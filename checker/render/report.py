@@ -1,0 +1,337 @@
+"""Formats a model-checking result as text. Every count says what it counts, and every verdict states its bound."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import sys
+from collections.abc import Iterable, Sequence
+
+from rich.cells import cell_len, chop_cells
+from rich.console import Console, ConsoleOptions, RenderableType
+from rich.segment import Segment
+from rich.text import Text
+
+from precede.checker.core.bounds import Bounds, ReplicaBounds, describe_send_atomicity
+from precede.checker.core.departures import credit_title, qualify_title, readings_suffix
+from precede.checker.core.result import Detail, LabelCount, PropertyResult, Result
+from precede.checker.support.progress import format_bytes, join_with_and
+from precede.models import Model
+
+CHANNEL_TEXT = {
+    "unordered": "unordered channels",
+    "fifo": "FIFO channels",
+    "fifo-delivery": "channels with FIFO delivery",
+    "fifo-arrival": "channels with FIFO arrival",
+    "rendezvous": "sends that are one step with their receipts",
+}
+SELF_TEXT = {
+    "forbidden": "no self-addressed messages",
+    "network": "self-addressed messages through the network",
+    "at-send": "self-addressed messages delivered at the send",
+}
+REDUCED_SUFFIX = ", with partial-order reduction"
+PLURALS = {"multicast to a group": "multicasts to groups"}
+FAULT_PLURALS = {"loss": "losses", "crash": "crashes"}
+FAULT_TEXT = ("duplicate", "loss", "crash", "restart")
+STYLES = {
+    "holds": "bold green",
+    "violated": "bold red",
+    "incomplete": "bold yellow",
+    "not applicable": "yellow",
+    "equal": "green",
+    "different": "bold red",
+    "never": "yellow",
+}
+
+Cell = str | Text
+
+WIDTH = 80
+MAX_WIDTH = 120
+
+ENDS_IN_COMMAND = re.compile(r"(.*?(?::|; run)) (precede (?:audit|check) .*)")
+CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+
+
+class _SanitizingConsole(Console):
+    """A console that replaces control characters, so that text such as a model's title cannot send escape codes."""
+
+    def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
+        for segment in super().render(renderable, options):
+            yield segment if segment.control else segment._replace(text=CONTROL_CHARACTERS.sub("\ufffd", segment.text))
+
+
+def make_console() -> Console:
+    """Return a console for standard output: colour on a terminal unless NO_COLOR is set, plain text in a pipe."""
+    return _SanitizingConsole(
+        highlight=False, markup=False, emoji=False, soft_wrap=True,
+        color_system=None if os.environ.get("NO_COLOR") else "auto",  # rich alone would still send bold and dim
+    )  # fmt: skip
+
+
+def output_width() -> int:
+    """Return the width for text on standard output: that of the terminal, from 40 to `MAX_WIDTH`; in a pipe, 80."""
+    if not sys.stdout or not sys.stdout.isatty():
+        return WIDTH
+    return max(min(shutil.get_terminal_size().columns, MAX_WIDTH), 40)
+
+
+def wrap_text(text: str, width: int) -> list[str]:
+    """Break a text into lines of at most `width` cells: at spaces, in a long word after commas, or else anywhere."""
+    lines = [""]
+    for word in re.findall(r" *[^ ]+", text):
+        for part in [word] if cell_len(word.lstrip()) <= width else re.findall(r"[^,]*,|[^,]+", word):
+            if cell_len(lines[-1]) + cell_len(part) <= width:
+                lines[-1] += part
+            else:
+                lines += chop_cells(part.lstrip(), width)
+    return [line for line in lines if line]
+
+
+def fit_lines(lines: Iterable[Cell], hang: int = 2) -> list[Text]:
+    """Wrap the lines that are wider than the output, and indent their continuations by `hang` more cells.
+
+    A command at the end of such a line gets a line of its own, and is never broken.
+    """
+    width, fitted = output_width(), []
+    for line in (part for cell in lines for part in (map(Text, cell.split("\n")) if isinstance(cell, str) else [cell])):
+        if line.cell_len <= width:
+            fitted.append(line)
+            continue
+        indent = min(len(line.plain) - len(line.plain.lstrip()), width // 4)
+        text = line.plain.lstrip()
+        prose, *command = match.groups() if (match := ENDS_IN_COMMAND.fullmatch(text)) else (text,)
+        parts = [*wrap_text(prose, width - indent - hang), *command]
+        fitted += [Text(" " * (indent + hang * bool(i)) + part, style=line.style) for i, part in enumerate(parts)]
+    return fitted
+
+
+def format_table(
+    rows: Iterable[Sequence[Cell]], right: Sequence[int] = (), indent: int = 2, widths: Sequence[int] = ()
+) -> list[Text]:
+    """Format rows as lines with aligned columns and no trailing spaces. The columns in `right` are right-aligned.
+
+    `widths` gives minimum column widths, which align rows that are printed in separate calls.
+    """
+    cells = [[c if isinstance(c, Text) else Text(c, style=STYLES.get(c, "")) for c in row] for row in rows]
+    columns = list(zip(*cells, strict=True))
+    widths = [max(w, *map(len, column)) for w, column in zip(widths or [0] * len(columns), columns, strict=True)]
+    lines = []
+    for row in cells:
+        line = Text(" " * indent)
+        for i, (cell, width) in enumerate(zip(row, widths, strict=True)):
+            padding = " " * (width - len(cell))
+            line.append_text(Text(padding).append_text(cell) if i in right else cell.copy().append(padding))
+            line.append("   ")
+        line.rstrip()
+        lines.append(line)
+    return lines
+
+
+def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:
+    """Describe the runs that a verdict covers: "3 processes with at most 4 multicasts, unordered channels, ..."."""
+    if isinstance(bounds, ReplicaBounds):
+        return bounds.describe()
+    system = f"{CHANNEL_TEXT[bounds.channel]}, {SELF_TEXT[bounds.self_addressed]}"
+    for limit, fault in zip(bounds.faults, FAULT_TEXT, strict=True):
+        if limit:
+            system += f", at most {limit} {fault if limit == 1 else FAULT_PLURALS.get(fault, fault + 's')}"
+    system += describe_send_atomicity(bounds)
+    if scenario is not None:
+        messages = f"{bounds.sends} message{'s' if bounds.sends != 1 else ''}"
+        return f"scenario {scenario}: {bounds.processes} processes, {messages}, {system}"
+    kind = "multicast to a group" if bounds.dests == "groups" else bounds.dests
+    sends = f"at most {bounds.sends} {kind if bounds.sends == 1 else PLURALS.get(kind, kind + 's')}"
+    if bounds.sends_per_process is not None:
+        sends += f" ({bounds.per_process} per process)"
+    return f"{bounds.processes} processes with {sends}, {system}"
+
+
+def unchecked_order_suffix(names: Iterable[str]) -> str:
+    """Return a caveat to append to a positive verdict if CausalOrder is not among `names`, else ""."""
+    return "" if "CausalOrder" in names else "; CausalOrder was not checked"
+
+
+def warning_lines(warnings: Iterable[str]) -> list[Text]:
+    """Format the warnings that limit a verdict."""
+    return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
+
+
+def _describe_runs(result: Result) -> str:
+    runs = describe_bounds(result.bounds, result.scenario)
+    if result.order == "semantic":
+        runs += ", ordering only messages that depend on each other"
+    if result.restriction:
+        runs += f", {result.restriction}"
+    if result.symmetry == "assumed":
+        runs += ", assuming process symmetry"
+    return runs
+
+
+def format_verdict(result: Result) -> str:
+    """Format the verdict as one sentence, with its bound and its assumptions."""
+    runs = _describe_runs(result)
+    if result.verdict == "holds" and isinstance(result.bounds, ReplicaBounds):
+        is_checked = any(p.name == "Convergence" for p in result.properties)
+        return f"holds for all runs of {runs}{'' if is_checked else '; Convergence was not checked'}"
+    if result.verdict == "holds":
+        return f"holds for all runs of {runs}{unchecked_order_suffix(p.name for p in result.properties)}"
+    if result.verdict == "violated":
+        names = [p.name for p in result.properties if p.verdict == "violated"]
+        return f"violated: {', '.join(names)}; in runs of {runs}"
+    if result.verdict == "not applicable":
+        return f"not applicable: no property of the model could be checked in runs of {runs}"
+    if result.complete and any(p.empty for p in result.properties):
+        return f"incomplete: {explain_incomplete(result)}; in runs of {runs}"
+    return f"incomplete: {explain_incomplete(result)}; no violation found so far in runs of {runs}"
+
+
+def format_completed(completed: Result) -> str:
+    """Format the largest bound that a stopped search has completed, with the verdict on each property there."""
+    wordings = {"holds": ("holds", "hold"), "violated": ("is violated", "are violated")}
+    names: dict[tuple[str, str], list[str]] = {}
+    for p in completed.properties:
+        other = ("is left open", "are left open") if p.verdict == "incomplete" and not p.empty else None
+        wording = wordings.get(p.verdict) or other or ("has nothing to check", "have nothing to check")
+        names.setdefault(wording, []).append(p.name)
+    verdicts = "; ".join(f"{join_with_and(group)} {wording[len(group) > 1]}" for wording, group in names.items())
+    return f"largest completed bound: {_describe_runs(completed)}; there {verdicts}"
+
+
+def explain_incomplete(result: Result) -> str:
+    """Say what stopped the search, or which properties it left undecided."""
+    vacuous = [p for p in result.properties if p.empty]
+    if vacuous and not result.stopped:
+        return vacuous[0].note
+    undecided = [p.name for p in result.properties if p.verdict == "incomplete"]
+    return result.stopped or f"{', '.join(undecided)} left open"
+
+
+def shortest_violation(result: Result) -> PropertyResult | None:
+    """Return the violated property with the shortest counterexample (the first on a tie), or None."""
+    violated = [p for p in result.properties if p.witness is not None]
+    return min(violated, key=lambda p: p.trace_length or 0, default=None)
+
+
+def result_lines(
+    result: Result, title: str, verbose: bool = True, model: Model | None = None, run: Sequence[Text] = ()
+) -> list[Text]:
+    """Format the verdict, the lines of a counterexample (`run`), the properties, coverage and notes.
+
+    `verbose` adds the default readings of `model`, the tables of counts and labels, and the notes on the engine.
+    """
+    title = credit_title(title, model.status if model else "")
+    title = f"{result.model}: {qualify_title(title, result.readings)}" if title else result.model
+    title += readings_suffix(result.readings, None if verbose else model)
+    heading = Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)
+    verdict = [Text(format_verdict(result), style=STYLES[result.verdict])]
+    warnings = result.warnings
+    if result.completed is not None:
+        verdict.append(Text(format_completed(result.completed)))
+        warnings = list(dict.fromkeys((*warnings, *result.completed.warnings)))
+    if result.auto_stopped not in (None, result.stopped):
+        verdict.append(Text(f"--sends auto went no further: {result.auto_stopped}"))
+    verdict += warning_lines(warnings)
+    verdict += [Text(f"reading: {notice}") for notice in result.departures]
+    summary = [Text(), *property_lines(result.properties, counterexample_heading(result))]
+    if result.verdict == "violated" and not result.complete:
+        ending = "the search ended early: " if result.stopped else ""
+        summary.append(Text(f"{ending}{explain_incomplete(result)}"))
+    summary += [Text(), *(count_lines(result) if verbose else coverage_lines(result))]
+    if verbose and result.labels is not None:
+        summary += [Text(), *label_lines(result.labels, result.complete)]
+    if notes := [note for note in result.notes if verbose or not isinstance(note, Detail)]:
+        summary += [Text(), *(Text(f"note: {note}") for note in notes)]
+    return arrange_report(heading, verdict, run, summary)
+
+
+def arrange_report(
+    heading: Cell, verdict: Sequence[Cell], run: Sequence[Text], summary: Sequence[Cell] = ()
+) -> list[Text]:
+    """Put the parts of a report in order. `verdict` is the verdict, followed by its warnings and notices.
+
+    With a counterexample (`run`), the verdict and the run come first, and the notices follow the heading.
+    """
+    if not run:
+        return [Text(line) if isinstance(line, str) else line for line in (heading, *verdict, *summary)]
+    return [*fit_lines(verdict[:1]), *run, *fit_lines(["", heading, *verdict[1:], *summary])]
+
+
+def format_readings(result: Result) -> str:
+    """Format the selected readings (interpretations of ambiguous steps) as on the command line: "KS-2b KS-10a"."""
+    return " ".join(f"{id}{letter}" for id, letter in result.readings.items())
+
+
+def counterexample_heading(result: Result) -> str:
+    """Return "shortest counterexample" if the search guarantees minimal length, else "counterexample"."""
+    return "shortest counterexample" if result.shortest else "counterexample"
+
+
+def property_lines(properties: Sequence[PropertyResult], counterexample: str) -> list[Text]:
+    """Format a table of each property's verdict and counterexample length, followed by its counts and notes."""
+    rows = [["property", "verdict", counterexample]]
+    remarks: dict[str, list[str]] = {}
+    for p in properties:
+        steps = "" if p.trace_length is None else f"{p.trace_length} step{'s' if p.trace_length != 1 else ''}"
+        rows.append([p.name, p.verdict, steps])
+        counts = [f"{what}: {n:,}" for what, n in p.counts.items() if n]
+        for remark in (", ".join(counts), p.note):
+            if remark:
+                remarks.setdefault(remark, []).append(p.name)
+    return [*format_table(rows, right=[2]), *(Text(f"  {', '.join(names)}: {text}") for text, names in remarks.items())]
+
+
+def coverage_lines(result: Result) -> list[Text]:
+    """Summarise in one line how much was explored, and list the labelled steps that no run executed."""
+    counts = [(result.distinct_states, "distinct global state"), (result.transitions, "transition")]
+    if result.distinct_states is None and result.pairs is None:
+        counts = [(result.transitions, "step")]
+    elif result.distinct_states is None:
+        counts = [(result.local_states, "distinct process state"), (result.packets, "distinct packet")]
+    covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
+    lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s{REDUCED_SUFFIX * result.reduced}")]
+    if unused := [count.label for count in result.labels or () if not count.fired]:
+        so_far = "" if result.complete else " so far"
+        lines.append(Text(f"steps of the model never executed{so_far}: {', '.join(unused)}"))
+    return lines
+
+
+def count_lines(result: Result) -> list[Text]:
+    """Format a table of the search statistics: states, transitions, time and memory."""
+    past = "causal past" if result.pasts in (None, "full") else f"{result.pasts} causal past"
+    orbit_count = ((result.orbits, "states kept, one for all that differ only by a renaming of processes"),)
+    meaning = " for which they stand" if result.orbits else REDUCED_SUFFIX * result.reduced
+    states = (
+        *(orbit_count if result.orbits is not None else ()),
+        (result.distinct_states, f"distinct global states{meaning}"),
+        (result.transitions, "transitions between them" if result.distinct_states is not None else "steps taken"),
+        (result.depth, "steps to the farthest state"),
+    )
+    counts = (
+        *(states if result.pairs is None or result.distinct_states is not None else ()),
+        (result.local_states, f"distinct pairs of process state and {past}"),
+        (result.packets, "distinct packets in transit"),
+        *(((result.pairs, "pairs of a process state and a packet that can meet"),) if result.pairs is not None else ()),
+    )
+    rows = [["not counted" if count is None else f"{count:,}", what] for count, what in counts]
+    rows.append([f"{result.seconds:.2f} s", f"of search ({result.search}, engine {result.engine})"])
+    rows.append([format_bytes(result.peak_memory_bytes), "peak memory of the whole process"])
+    return format_table(rows, right=[0])
+
+
+def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
+    """Format how often each labelled step (a numbered step of the paper) ran, changed its variable, and waited."""
+    if not labels:
+        return [Text("the model labels none of its steps, so nothing is known about which of them ran")]
+    rows: list[list[Cell]] = [["step", "executed", "changed its variable", "waited"]]
+    rows += [[count.label, *map(_format_count, (count.fired, count.changed, count.waited))] for count in labels]
+    unused = [count.label for count in labels if not count.fired]
+    so_far = "" if complete else " so far"
+    ending = f"never executed{so_far}: {', '.join(unused)}" if unused else "every labelled step was executed"
+    heading = Text("labelled steps of the model, over all distinct calls")
+    return [heading, *format_table(rows, right=[1, 2, 3]), Text(f"  {ending}")]
+
+
+def _format_count(count: int | None) -> str:
+    return "" if count is None else f"{count:,}" if count else "never"

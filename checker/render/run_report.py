@@ -1,0 +1,64 @@
+"""Prints a run for people: one sentence, the space-time diagram, and the steps with what they changed."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+
+from rich.text import Text
+
+from precede.checker.core.external import excerpt
+from precede.checker.core.properties import add_claim_statement
+from precede.checker.core.semantics.event_text import clarify_quiescence
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.text import heading_lines, run_lines
+from precede.checker.core.trace.values import printable
+from . import chart_of, draw_text
+from .report import fit_lines
+from .text import MAX_ROWS
+
+MAX_VIEW_LENGTH = 600
+MAX_STEPS = 40
+"""Of a longer counterexample, only the last steps are listed."""
+
+
+def counterexample_lines(trace: Trace, verbose: bool = False) -> list[Text]:
+    """Return what follows the verdict. `verbose` adds the initial states, and abridges no run."""
+    skipped = 0 if verbose or len(trace.steps) <= MAX_ROWS else max(trace.violated_after - MAX_STEPS, 0)
+    lines = [*_sentence(trace), Text(), *draw_text(chart_of(trace), max_rows=None if verbose else MAX_ROWS), Text()]
+    if skipped:
+        lines += fit_lines([f"{skipped:,} steps are not listed; `precede trace show` lists all", ""])
+    return lines + fit_lines(run_lines(trace, differences=True, initial=verbose, skipped=skipped))
+
+
+def trace_lines(
+    trace: Trace, verbose: bool = False, differences: bool = False, process: int | None = None
+) -> list[Text]:
+    """Return the text of `precede trace show`. Raises UsageError for a `process` that the trace does not have.
+
+    `verbose` adds all readings and the initial states, and shows whole states unless `differences` is set.
+    """
+    steps = run_lines(trace, differences or not verbose, process, initial=verbose)
+    verdict = [Text(f"violated: {printable(trace.violation.property)}", style="bold red")] if trace.violation else []
+    diagram = [*draw_text(chart_of(trace), max_rows=None if verbose else 2 * MAX_ROWS), Text()]
+    heading = heading_lines(trace, default_readings=verbose, violation=False)
+    opening = [*verdict, *_sentence(trace), Text()] if verdict else []
+    return [*opening, *(diagram if process is None else []), *fit_lines([*steps, "", *heading])]
+
+
+def _sentence(trace: Trace) -> list[Text]:
+    if trace.violation is None or not trace.violation.explanation:
+        return []
+    text = add_claim_statement(trace.violation.property, clarify_quiescence(trace.violation.explanation))
+    return [Text(), *fit_lines([Text(printable(text), style="bold")], hang=0), *_compared_views(trace)]
+
+
+def _compared_views(trace: Trace) -> list[Text]:
+    """Return the last views of the replicas that violate Convergence, as the program wrote them."""
+    answers = {one.process: one.answer for one in trace.program.exchanges} if trace.program else {}
+    lines = []
+    for me in trace.compared:
+        with suppress(LookupError, ValueError, TypeError, RecursionError):
+            view = json.dumps(json.loads(answers[me])["view"], sort_keys=True, ensure_ascii=False)
+            lines.append(f"  {trace.names.process(me)}: {excerpt(view, MAX_VIEW_LENGTH)}")
+    return fit_lines(lines)

@@ -1,0 +1,70 @@
+"""Builds SVG elements as strings.
+
+All text and attributes are escaped here, and nowhere else. Untrusted input only ever appears as text.
+"""
+
+from __future__ import annotations
+
+from xml.sax.saxutils import escape, quoteattr
+
+from precede.checker.core.trace.values import printable
+
+FONT = "Inter, Helvetica, Arial, 'Liberation Sans', 'DejaVu Sans', sans-serif"
+MAX_NAME_LENGTH = 17
+Attributes = dict[str, str | float]
+
+
+def element(tag: str, *children: str, **attributes: str | float) -> str:
+    """Build an element from finished `children`. An underscore in an attribute name stands for a hyphen."""
+    pairs = "".join(f" {key.rstrip('_').replace('_', '-')}={_quote(value)}" for key, value in attributes.items())
+    return f"<{tag}{pairs}>{''.join(children)}</{tag}>" if children else f"<{tag}{pairs}/>"
+
+
+def group(title: str, *children: str, **attributes: str | float) -> str:
+    """Group elements under a tooltip, which screen readers also use."""
+    return element("g", element("title", escape_text(title)), *children, **attributes)
+
+
+def text(x: float, y: float, content: str, **attributes: str | float) -> str:
+    """Build a line of text with its baseline at `y`."""
+    return element("text", escape_text(content), x=x, y=y, **attributes)
+
+
+def line(x1: float, y1: float, x2: float, y2: float, **attributes: str | float) -> str:
+    """Build a straight line."""
+    return element("line", x1=x1, y1=y1, x2=x2, y2=y2, **attributes)
+
+
+def format_points(*corners: tuple[float, float]) -> str:
+    """Format the corners of a polygon."""
+    return " ".join(f"{round(x, 1):g},{round(y, 1):g}" for x, y in corners)
+
+
+def halo(width: float) -> Attributes:
+    """Return the attributes of a white outline, which keeps text legible on top of lines."""
+    return {"stroke": "#ffffff", "stroke_width": width, "stroke_linejoin": "round", "paint_order": "stroke"}
+
+
+def escape_text(content: str) -> str:
+    """Escape text content, keeping line breaks and replacing other control characters."""
+    return "\n".join(escape(printable(part)) for part in content.split("\n"))
+
+
+def shorten_name(name: str) -> str:
+    """Shorten a name to fit beside a mark. Both its ends are kept, since ids often differ only at the end."""
+    half = MAX_NAME_LENGTH // 2
+    return name if len(name) <= MAX_NAME_LENGTH else f"{name[:half]}…{name[-half:]}"
+
+
+def text_width(content: str, size: float) -> float:
+    """Estimate the width in pixels of a short string of digits, slightly more than in any of the fonts."""
+    return 0.62 * size * len(content)
+
+
+def average_char_width(size: float) -> float:
+    """Estimate the width in pixels of one character of running text."""
+    return 0.53 * size
+
+
+def _quote(value: str | float) -> str:
+    return quoteattr(value) if isinstance(value, str) else f'"{round(value, 1):g}"'

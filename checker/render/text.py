@@ -1,0 +1,309 @@
+"""Draws a chart as text: a column for each process, time downwards, and a description of each row in the margin."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import replace
+from itertools import zip_longest
+
+from rich.cells import cell_len, set_cell_size
+from rich.text import Text
+
+from precede.checker.core.trace.values import printable
+from .abridge import OMITTED, limit_columns, limit_rows
+from .chart import Arrow, Chart, Row
+from .lanes import LEFT, Geometry, fit_geometry, side_of
+from .report import output_width, wrap_text
+
+MAX_ROWS = 60
+MIN_MARGIN = 24
+MAX_MARGIN = 34
+"""A longer description is wrapped rather than taking room from the arrows."""
+MAX_TEXT = 240
+MAX_UNFINISHED = 6
+MIN_COLUMN = 6
+
+MARKS = {"event": "●", "minor": "○", "wrong": "✗", "crash": "■", "restart": "□"}
+BAR = "▒"
+TO_ASCII = str.maketrans("●○✗■□▒┃┠┨╂│╎─╌╮╭╰╯┬├┤►◄▼×⋮…", "*oX=^#||||::-~..''.++><vx:~")
+WRONG, HIGHLIGHT, WAITING, FAINT = "bold red", "red", "yellow", "dim"
+
+Cell = tuple[str, str]
+"""(character, style)."""
+
+
+def draw_text(
+    chart: Chart, width: int | None = None, max_rows: int | None = MAX_ROWS, ascii_only: bool | None = None
+) -> list[Text]:
+    """Draw a chart in lines of at most `width` cells (at least 40). `str(line)` is a line without colour.
+
+    By default the width and the characters suit standard output. A chart of more than `max_rows` rows, or with too
+    many columns, is abridged around its violation, and says what it leaves out.
+    """
+    if not chart.columns:
+        return []
+    width = max(width or output_width(), 40)
+    rows = [replace(row, number=str(i) if row.number is None else row.number) for i, row in enumerate(chart.rows, 1)]
+    chart = limit_rows(replace(chart, rows=rows), max_rows or len(rows))
+    gutter = min(max([3, *(cell_len(row.number or "") for row in chart.rows)]), width // 6)
+    room = width - gutter - 4
+    chart, idle = limit_columns(chart, max((room - MIN_MARGIN) // MIN_COLUMN, 2))
+    chart = _sanitize(chart)
+    longest = max((cell_len(text) for row in chart.rows for text in (row.text, row.note)), default=0)
+    geometry = fit_geometry(chart, room - min(max(longest, MIN_MARGIN), MAX_MARGIN))
+    if len(geometry.arrows) < len(chart.arrows) or len(chart.columns) > 4:
+        geometry = fit_geometry(chart, room - MIN_MARGIN)
+    lines = _Painter(chart, geometry, gutter, room - geometry.width).paint()
+    if idle:
+        lines.append(Text(f"     idle processes not shown: {idle:,}", style=FAINT))
+    if prefers_ascii() if ascii_only is None else ascii_only:
+        for line in lines:
+            line.plain = line.plain.translate(TO_ASCII)
+    return lines
+
+
+def prefers_ascii() -> bool:
+    """Return whether PRECEDE_ASCII is set, or standard output is not meant for Unicode."""
+    is_unicode = (getattr(sys.stdout, "encoding", None) or "utf").lower().startswith("utf")
+    is_asked = os.environ.get("PRECEDE_ASCII", "") not in ("", "0")
+    return is_asked or not is_unicode or os.environ.get("LC_ALL") in ("C", "POSIX")
+
+
+def _sanitize(chart: Chart) -> Chart:
+    def clean(text: str) -> str:
+        return _shorten(printable(text[: 2 * MAX_TEXT]), MAX_TEXT)
+
+    return Chart(
+        [clean(name) for name in chart.columns],
+        [replace(r, text=clean(r.text), note=clean(r.note), number=clean(r.number or "")) for r in chart.rows],
+        [replace(arrow, label=clean(arrow.label)) for arrow in chart.arrows],
+        [replace(wait, label=clean(wait.label)) for wait in chart.waits],
+        chart.loop,
+    )
+
+
+def _shorten(text: str, width: int) -> str:
+    return text if cell_len(text) <= width else set_cell_size(text, width - 1) + "…"
+
+
+def _style(arrow: Arrow) -> str:
+    return HIGHLIGHT if arrow.highlighted else "cyan" if arrow.control else ""
+
+
+class _Painter:
+    """Paints a chart from top to bottom. A row takes a line for each arrow that ends in it, and for each send."""
+
+    def __init__(self, chart: Chart, geometry: Geometry, gutter: int, margin: int) -> None:
+        self.chart, self.geometry, self.gutter, self.margin = chart, geometry, gutter, margin
+        self.verticals: dict[int, Cell] = dict.fromkeys(geometry.columns, ("┃", FAINT))
+        """The lifelines and the occupied lanes at the current line, by x."""
+        self.lines: list[Text] = []
+        self.sent, self.ended, self.arrived = (
+            _group(getattr(arrow, name) for arrow in chart.arrows) for name in ("sent", "ended", "waits_from")
+        )
+        self.released = _group(arrow.released for arrow in chart.arrows)
+        self.wait_starts = _group(wait.start for wait in chart.waits)
+        self.wait_ends = _group(wait.end for wait in chart.waits)
+
+    def paint(self) -> list[Text]:
+        """Return all lines."""
+        self._paint_names()
+        for i in self.sent[None]:
+            self._occupy_lane(i)
+        if self.sent[None]:
+            self._emit([self._blank()], "", [("sent earlier", FAINT)])
+        for index, row in enumerate(self.chart.rows):
+            if index == self.chart.loop:
+                self._emit([self._blank()], "", [("the loop begins", WAITING)])
+            self._paint_row(index, row)
+        if self.chart.loop is not None:
+            looped = self.chart.rows[self.chart.loop :]
+            text = f"back to step {looped[0].number}, for ever" if looped else "nothing more happens, for ever"
+            self._emit([self._blank()], "", [(text, WAITING)])
+        self._paint_unfinished()
+        return self.lines
+
+    def _paint_names(self) -> None:
+        """Centre the names over their columns, or, if they would touch, give each a line of its own."""
+        indent, total = self.gutter + 2, self.gutter + self.geometry.width + self.margin + 4
+        names = list(zip(self.chart.columns, self.geometry.columns, strict=True))
+        line = Text(style="bold")
+        for name, x in names:
+            start = max(indent + x - cell_len(name) // 2, 0)
+            if (line and start <= line.cell_len) or start + cell_len(name) > total:
+                break
+            line.append(" " * (start - line.cell_len) + name)
+        else:
+            self.lines.append(line)
+            return
+        for name, x in names:
+            lifelines = "".join("┃" if left in self.verticals else " " for left in range(x))
+            self.lines.append(
+                Text.assemble(" " * indent, (lifelines, FAINT), (_shorten(name, total - indent - x), "bold"))
+            )
+
+    def _paint_row(self, index: int, row: Row) -> None:
+        arrows, columns = self.chart.arrows, self.geometry.columns
+        if row.mark == "restart":
+            self.verticals.update({columns[column]: ("┃", FAINT) for column in row.columns})
+        for i in self.wait_starts[index]:
+            if i in self.geometry.waits:
+                self.verticals[self.geometry.waits[i]] = (
+                    BAR,
+                    HIGHLIGHT if self.chart.waits[i].highlighted else WAITING,
+                )
+        if row.number == OMITTED:
+            for i in self.sent[index]:
+                self._occupy_lane(i)
+            grid = [[("⋮", FAINT) if x in self.verticals else (" ", "") for x in range(self.geometry.width)]]
+            for i in self.ended[index]:
+                self.verticals.pop(self.geometry.arrows.get(i, -1), None)
+        else:
+            grid = [self._arrival(i) for i in self.ended[index] if arrows[i].sent != index]
+            grid += self._departures(index)
+        grid = grid or [self._blank()]
+        for column in row.columns:
+            grid[0][columns[column]] = (MARKS[row.mark], WRONG if row.mark == "wrong" else "")
+            if row.mark == "crash":
+                self.verticals.pop(columns[column], None)
+        for i in self.wait_ends[index]:
+            self.verticals.pop(self.geometry.waits.get(i, -1), None)
+        note = [(row.note, WRONG)] if row.note else []
+        texts = [(row.text, {"wrong": WRONG, "minor": FAINT}.get(row.mark, ""))]
+        self._emit(grid, row.number or "", texts + note if row.mark == "wrong" else texts)
+        for i in self.arrived[index]:
+            if i in self.geometry.arrows and arrows[i].ended != index:
+                self.verticals[self.geometry.arrows[i]] = (BAR, _style(arrows[i]) or WAITING)
+            if row.number != OMITTED:
+                text = f"{arrows[i].label or 'a message'} waits at {self.chart.columns[arrows[i].target]}"
+                self._emit([self._blank()], "", [(text, WAITING)])
+        for i in self.released[index]:
+            if arrows[i].ended != index:
+                self._occupy_lane(i)
+        if note and row.mark != "wrong":
+            self._emit([self._blank()], "", note)
+
+    def _departures(self, index: int) -> list[list[Cell]]:
+        """Return a line for each send of a row. The copies of a multicast share one."""
+        sends: dict[object, list[int]] = defaultdict(list)
+        for i in self.sent[index]:
+            a = self.chart.arrows[i]
+            sends[i if a.ended == index else (a.source, a.label, a.control, a.copy_of)].append(i)
+        grid = []
+        for copies in sends.values():
+            grid.append(self._departure(copies))
+            if self.chart.arrows[copies[0]].ended == index and copies[0] in self.geometry.arrows:
+                grid.append(self._arrival(copies[0]))
+        return grid
+
+    def _departure(self, copies: list[int]) -> list[Cell]:
+        cells, first = self._blank(), self.chart.arrows[copies[0]]
+        column = self.geometry.columns[first.source]
+        origin = column if first.copy_of is None else self.geometry.arrows.get(first.copy_of, column)
+        ends = {self._lane_or_door(i): i for i in copies}
+        for x, i in sorted(ends.items(), key=lambda end: self.chart.arrows[end[1]].highlighted):
+            self._run(cells, origin, x, self.chart.arrows[i])
+        low, high = min(origin, *ends), max(origin, *ends)
+        for x, i in ends.items():
+            arrow = self.chart.arrows[i]
+            if i in self.geometry.arrows:
+                glyph = "╮" if x == high else "╭" if x == low else "┬"
+            elif arrow.sent == arrow.ended:
+                glyph = "×" if arrow.lost else "►" if x > origin else "◄"
+            else:
+                glyph = "…"
+            cells[x] = (glyph, _style(arrow))
+            self._occupy_lane(i)
+        tees = "┠┨╂" if origin == column else "├┤┬"
+        cells[origin] = (tees[0 if low == origin else 1 if high == origin else 2], "")
+        if origin == column:
+            self._label(cells, first, origin, low, high)
+        return cells
+
+    def _arrival(self, i: int) -> list[Cell]:
+        arrow, x = self.chart.arrows[i], self._lane_or_door(i)
+        has_lane, side = i in self.geometry.arrows, side_of(arrow.source, arrow.target)
+        if has_lane:
+            self.verticals.pop(x, None)
+        cells, door = self._blank(), self.geometry.columns[arrow.target] + side
+        if arrow.lost:
+            cells[x] = ("×", WRONG)
+            return cells
+        if has_lane:
+            self._run(cells, x, door, arrow)
+            cells[x] = ("╰" if side == LEFT else "╯", _style(arrow))
+        cells[door] = ("►" if side == LEFT else "◄", _style(arrow))
+        return cells
+
+    def _lane_or_door(self, i: int) -> int:
+        """Return the x of an arrow's lane or, if it has none, of the cell beside its receiver."""
+        arrow = self.chart.arrows[i]
+        return self.geometry.arrows.get(i, self.geometry.columns[arrow.target] + side_of(arrow.source, arrow.target))
+
+    def _occupy_lane(self, i: int) -> None:
+        arrow = self.chart.arrows[i]
+        if i in self.geometry.arrows:
+            self.verticals[self.geometry.arrows[i]] = ("╎" if arrow.control else "│", _style(arrow))
+
+    def _run(self, cells: list[Cell], start: int, end: int, arrow: Arrow) -> None:
+        """Draw a horizontal line between two cells, in front of lifelines and behind lanes."""
+        for x in range(min(start, end) + 1, max(start, end)):
+            if x not in self.verticals or x in self.geometry.columns:
+                cells[x] = ("╌" if arrow.control else "─", _style(arrow))
+
+    def _label(self, cells: list[Cell], arrow: Arrow, origin: int, low: int, high: int) -> None:
+        """Write the label on the free stretch of the line that is nearest to the sender, if there is one."""
+        free = {x for x in range(low, high) if cells[x][0] in "─╌" and x not in self.geometry.columns}
+        for text, border in ((f" {arrow.label} ", 1), (arrow.label, 1), (arrow.label, 0)) if arrow.label else ():
+            size = cell_len(text)
+            starts = [x for x in free if free.issuperset(range(x - border, x + size + border))]
+            if starts:
+                x = min(starts, key=lambda x: (abs(2 * x + size - 1 - 2 * origin), -x))
+                cells[x : x + size] = [(text, cells[x][1]), *[("", "")] * (size - 1)]
+                return
+
+    def _paint_unfinished(self) -> None:
+        """End the arrows and waits that outlast the run, and name them; the highlighted ones first."""
+        groups: dict[tuple[bool, str], list[tuple[str, int | None]]] = defaultdict(list)
+        for i in self.ended[None]:
+            arrow = self.chart.arrows[i]
+            state = "still in transit" if arrow.waits_from is None or arrow.released is not None else "still waiting"
+            groups[not arrow.highlighted, state].append((arrow.label, self.geometry.arrows.get(i)))
+        for i in self.wait_ends[None]:
+            wait = self.chart.waits[i]
+            groups[not wait.highlighted, "still waiting"].append((wait.label, self.geometry.waits.get(i)))
+        for (is_ordinary, state), members in sorted(groups.items()):
+            cells = self._blank()
+            for x in (x for _, x in members if x is not None):
+                glyph, style = self.verticals.pop(x)
+                cells[x] = (BAR if glyph == BAR else "▼", style)
+            labels = list(dict.fromkeys(label or "a message" for label, _ in members))
+            if len(labels) > MAX_UNFINISHED + 1:
+                labels[MAX_UNFINISHED:] = [f"and {len(labels) - MAX_UNFINISHED:,} more"]
+            state = state.replace("still", "also") if is_ordinary and (False, state) in groups else state
+            self._emit([cells], "", [(f"{state}: {', '.join(labels)}", FAINT if is_ordinary else HIGHLIGHT)])
+
+    def _blank(self) -> list[Cell]:
+        return [self.verticals.get(x, (" ", "")) for x in range(self.geometry.width)]
+
+    def _emit(self, grid: list[list[Cell]], number: str, texts: list[tuple[str, str]]) -> None:
+        """Append the lines of `grid`, with the wrapped (text, style) pairs beside them and below."""
+        margin = [(part, style) for text, style in texts for part in wrap_text(text, self.margin)]
+        for cells, text in zip_longest(grid, margin):
+            number = _shorten(number, self.gutter)
+            line = Text.assemble((" " * (self.gutter - cell_len(number)) + number, FAINT), "  ")
+            line.append_tokens(cells or self._blank()).append("  ").append(*text or ("", ""))
+            line.rstrip()
+            self.lines.append(line)
+            number = ""
+
+
+def _group(rows: Iterable[int | None]) -> defaultdict[int | None, list[int]]:
+    """Return for each row the positions at which it occurs in `rows`."""
+    groups: defaultdict[int | None, list[int]] = defaultdict(list)
+    for i, row in enumerate(rows):
+        groups[row].append(i)
+    return groups

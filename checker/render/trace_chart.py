@@ -1,0 +1,87 @@
+"""Converts a trace to a chart."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
+from precede.checker.core.trace.lifetimes import hold_intervals, packet_lifetimes, sender_waits
+from precede.checker.core.trace.signals import name_packet
+from .chart import Arrow, Chart, Mark, Row, Wait
+
+
+def chart_of(trace: Trace) -> Chart:
+    """Return the chart of a trace: a row for each step, an arrow for each packet, and the violation marked."""
+    names, violation = trace.names, trace.violation
+    culprits = {violation.message, violation.before} - {None} if violation else set()
+    scene = violation.process if violation else None
+    lifetimes = packet_lifetimes(trace)
+    index = {life.packet.number: i for i, life in enumerate(lifetimes)}
+    arrows = [
+        Arrow(
+            life.packet.sender - 1,
+            life.packet.to - 1,
+            life.sent,
+            life.ended,
+            name_packet(trace, life.packet),
+            control=life.packet.message is None,
+            highlighted=life.packet.message in culprits and scene in (None, life.packet.to),
+            waits_from=life.waits_after,
+            lost=life.is_lost,
+            copy_of=None if life.copied_from is None else index[life.copied_from],
+            released=life.released,
+        )
+        for life in lifetimes
+    ]
+    waits = [
+        Wait(hold.process - 1, hold.since, hold.until, names.message(hold.message), hold.message in culprits)
+        for hold in (*hold_intervals(trace), *sender_waits(trace))
+    ]
+    packets = {life.packet.number: life.packet for life in lifetimes}
+    withheld = {hold.since for hold in sender_waits(trace)}
+    rows = [_row(trace, step, packets, i in withheld) for i, step in enumerate(trace.steps)]
+    if violation and trace.violated_after and trace.loop is None:
+        rows[trace.violated_after - 1] = _mark_violation(trace, rows[trace.violated_after - 1])
+    columns = [names.process(p) for p in range(1, trace.bounds.processes + 1)]
+    return Chart(columns, rows, arrows, waits, trace.loop)
+
+
+def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_withheld: bool) -> Row:
+    names = trace.names
+    taken = "" if step.taken is None else name_packet(trace, packets[step.taken])
+    if step.kind in ("lose", "duplicate"):
+        return Row((), f"{taken} is {'lost' if step.kind == 'lose' else 'duplicated'}")
+    columns = tuple(p - 1 for p in step.processes)
+    if step.kind == "send":
+        label = names.message(step.id) if trace.is_of_replicas else trace.label(step)
+        parts = [label + (": held back" if is_withheld else "")]
+    elif step.kind != "receive":
+        parts = [step.called or (step.kind if step.kind in ("crash", "restart") else f"{step.kind} step")]
+    elif (step.id, step.process) in step.held:
+        parts = [f"receive {taken}: it waits"]
+    else:
+        parts = [] if step.delivered[:1] == ((step.id, step.process),) else [f"receive {taken}"]
+    if step.delivered:
+        places = ["" if at == step.process else f" at {names.place(at)}" for _, at in step.delivered]
+        copies = [names.message(message) + place for (message, _), place in zip(step.delivered, places, strict=True)]
+        parts.append(f"deliver {', '.join(copies)}")
+    others = [name_packet(trace, p) for p in step.packets if not step.is_send or p.message != step.id]
+    if others:
+        parts.append(f"send {', '.join(dict.fromkeys(others))}")
+    mark: Mark = "event" if step.is_send or step.delivered or trace.is_of_replicas else "minor"
+    if step.kind in ("crash", "restart"):
+        mark = "crash" if step.kind == "crash" else "restart"
+    return Row(columns, "; ".join(parts), mark)
+
+
+def _mark_violation(trace: Trace, row: Row) -> Row:
+    """Mark the violating step. A wrong delivery gets a cross; the end of a run that is stuck gets only the note."""
+    violation, step = trace.violation, trace.steps[trace.violated_after - 1]
+    assert violation is not None
+    if violation.process is None or (violation.message, violation.process) not in step.delivered:
+        return replace(row, note=f"{violation.property} is violated")
+    note = f"violates {violation.property}"
+    if violation.before is not None and violation.property == "CausalOrder":
+        note = f"too early: before {trace.names.message(violation.before)}"
+    return replace(row, columns=(violation.process - 1,), mark="wrong", note=note)

@@ -1,0 +1,254 @@
+"""Executes one run of replicas step by step, to record it as a trace or to replay a trace."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from precede.checker.core.bounds import ReplicaBounds
+from precede.checker.core.causal_past import MessageId
+from precede.checker.core.result import FaultEvent, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics.event_text import DisplayNames
+from precede.checker.core.trace.data import Trace, TracePacket, TraceState, TraceStep, Violation
+from precede.checker.core.trace.replay import ReplayResult
+from precede.checker.core.trace.text import pluralize
+from precede.checker.core.trace.values import Value, encode_program_json, format_record, is_same_value, printable
+from precede.checker.programs import Exchange, ProgramError, Recording
+from precede.checker.programs.protocol import receive_line
+from precede.checker.support.errors import HOLDS, VIOLATED, UsageError
+from precede.checker.support.version import TOOL
+from precede.models import Message
+from .histories import History, Replicas
+from .invariants import CONVERGENCE, NO_FAILURE
+from .protocol import RELOAD_LINE, operation_line
+from .source import ReplicaSource
+
+
+class Move(NamedTuple):
+    """One step of a run at `replica`. `kind` is "operation", "reload", "receive", "duplicate" or "lose".
+
+    `what` is the name of the operation, or identifies a packet from `sender`: by the input line that it causes, or by
+    the number (from 0) of the sender's operation that sent it.
+    """
+
+    kind: str
+    replica: int
+    what: str | bytes | int = ""
+    sender: int = 0
+
+
+class _Transit(NamedTuple):
+    packet: TracePacket
+    line: bytes
+    operation: int
+
+
+class ImpossibleMove(Exception):
+    """The program does not allow this step; the message says why."""
+
+
+class Execution:
+    """A run in progress. `histories` has the state of each replica, and `steps` what has happened."""
+
+    def __init__(self, replicas: Replicas, bounds: ReplicaBounds) -> None:
+        self._replicas, self._bounds = replicas, bounds
+        self._interface = replicas.start()
+        self.histories = {root.me: root for root in replicas.roots}
+        self.steps: list[TraceStep] = []
+        self._exchanges = [_exchange(0, root) for root in replicas.roots]
+        self._in_transit: list[_Transit] = []
+        self._packets = 0
+        self._operations: Counter[int] = Counter()
+        self._messages: dict[MessageId, Message] = {}
+        self._names: dict[MessageId, str] = {}
+        self._labels: Counter[str] = Counter()
+
+    def apply(self, move: Move) -> None:
+        """Take a step. Raises `ImpossibleMove`."""
+        if move.kind == "operation":
+            self._operate(move.replica, str(move.what))
+        elif move.kind == "reload":
+            self._record(TraceStep(InternalEvent(move.replica), called="reload"), self._give(move.replica, RELOAD_LINE))
+        else:
+            channel = self._channel(move.sender, move.replica)
+            matches = [place for place, one in enumerate(channel) if move.what in (one.line, one.operation)]
+            self.take_packet(move.kind, move.replica, move.sender, matches[0] if matches else len(channel))
+
+    def take_packet(self, kind: str, me: int, sender: int, place: int) -> None:
+        """Receive, duplicate or lose the packet at `place` in the channel from `sender`. Raises `ImpossibleMove`."""
+        channel = self._channel(sender, me)
+        if place >= len(channel):
+            raise ImpossibleMove(f"replica {sender} has not sent that packet")
+        packet, line, operation = transit = channel[place]
+        message = self._messages[packet.message] if packet.message else None
+        if kind != "duplicate":
+            self._in_transit.remove(transit)
+        if kind == "receive":
+            event = ReceiveEvent(me, packet.message, 0, sender, place)
+            self._record(TraceStep(event, message, packet.number), self._give(me, line))
+        else:
+            copies = (self._transmit(sender, me, packet.message, line, operation),) if kind == "duplicate" else ()
+            self.steps.append(TraceStep(FaultEvent(kind, me, sender, place), message, packet.number, packets=copies))
+
+    def build_trace(self, violation: Violation, compared: tuple[int, ...]) -> Trace:
+        """Return the run so far as a trace. `compared` are the two replicas whose views differ, if any."""
+        source = self._replicas.source
+        return Trace(
+            TOOL, "precede check", source.model, source.name, {}, self._bounds, None, violation,
+            tuple(map(_encode_view, self._replicas.roots)), tuple(self.steps),
+            names=DisplayNames(tuple(f"replica {me}" for me in self.histories), self._names),
+            program=Recording(source.name, False, 0, tuple(self._exchanges)), compared=compared,
+        )  # fmt: skip
+
+    def _operate(self, me: int, name: str) -> None:
+        if name not in self._interface.operations:
+            raise ImpossibleMove(f"the replica has no operation {printable(name)[:60]}")
+        before, number = self.histories[me], self._operations[me]
+        after = self._give(me, operation_line(name, me, number, self._bounds.processes))
+        if after.reply.skip:
+            raise ImpossibleMove(f"{name} is not possible there")
+        self._operations[me] += 1
+        label = self._label(name, before, after)
+        if after.reply.update is None or self._interface.sync:
+            self._record(TraceStep(InternalEvent(me), called=label), after)
+            return
+        others = sorted(self.histories.keys() - {me})
+        id = me, 1 + sum(sender == me for sender, _ in self._messages)
+        self._messages[id], self._names[id] = Message(*id, frozenset(others)), label
+        packets = tuple(self._transmit(me, to, id, receive_line(me, after.reply.update), number) for to in others)
+        self._record(TraceStep(SendEvent(me, frozenset(others)), self._messages[id], packets=packets), after)
+
+    def _label(self, name: str, before: History, after: History) -> str:
+        """Name an operation uniquely: "set(a)" if its value shows in the view, else "delete", "delete#2"."""
+        value = json.loads(after.line)["value"]
+        old, new = (history.reply.view.count(value) for history in (before, after))
+        if new > old and name not in (*self._interface.snapshots, *self._interface.batches):
+            return f"{name}({value})"
+        self._labels[name] += 1
+        return name if self._labels[name] == 1 else f"{name}#{self._labels[name]}"
+
+    def _give(self, me: int, line: bytes) -> History:
+        if self.histories[me].reply.error is not None:
+            raise ImpossibleMove(f"replica {me} has failed")
+        history = self.histories[me] = self.histories[me].after(line)
+        self._replicas.answer([history])
+        return history
+
+    def _record(self, step: TraceStep, history: History) -> None:
+        me = history.me
+        require_valid_packets(history, self._bounds.processes, self._interface.sync)
+        more = tuple(self._transmit(me, to, None, receive_line(me, body), -1) for to, body in history.reply.packets)
+        states = (TraceState(me, _encode_view(history)),)
+        self.steps.append(
+            TraceStep(step.event, step.message, step.taken, step.called, step.packets + more, states=states)
+        )
+        self._exchanges.append(_exchange(len(self.steps), history))
+
+    def _transmit(self, sender: int, to: int, message: MessageId | None, line: bytes, operation: int) -> TracePacket:
+        self._packets += 1
+        packet = TracePacket(self._packets, sender, to, message, None if message else "sync")
+        self._in_transit.append(_Transit(packet, line, operation))
+        return packet
+
+    def _channel(self, sender: int, to: int) -> list[_Transit]:
+        return [one for one in self._in_transit if (one.packet.sender, one.packet.to) == (sender, to)]
+
+    @property
+    def is_quiescent(self) -> bool:
+        """Whether no packet is in transit."""
+        return not self._in_transit
+
+
+def require_valid_packets(history: History, processes: int, is_sync: bool) -> None:
+    """Raise ProgramError unless the last reply sends packets only as its kind of replica may."""
+    for to, _ in history.reply.packets:
+        if not is_sync:
+            advice = 'answer an operation with an "update", or answer init with "sync": true'
+            raise ProgramError(f'the program sent "packets" after: {history.describe()}; {advice}')
+        if to == history.me or not 1 <= to <= processes:
+            raise ProgramError(f"the program sent a packet to {to}, which is no other replica: {history.describe()}")
+
+
+def _exchange(step: int, history: History) -> Exchange:
+    return Exchange(step, history.me, history.line.decode(), history.reply.line.decode(errors="replace"))
+
+
+def _encode_view(history: History) -> Value:
+    if history.reply.error is not None:
+        return {"error": history.reply.error}
+    view = json.loads(history.reply.view)
+    return encode_program_json(view if isinstance(view, dict) and view else {"view": view})
+
+
+def list_moves(trace: Trace) -> Iterator[tuple[TraceStep, Move]]:
+    """Yield each step of a trace of replicas with its move; `what` of a packet is its place in the channel.
+
+    Raises UsageError if the trace lacks what that needs.
+    """
+    inputs = {one.step: one.input for one in trace.program.exchanges} if trace.program else {}
+    for number, step in enumerate(trace.steps, 1):
+        event = step.event
+        try:
+            if isinstance(event, ReceiveEvent | FaultEvent) and event.sender and step.taken:
+                yield step, Move(step.kind, event.process, event.place, event.sender)
+            elif (given := json.loads(inputs[number]))["type"] == "reload":
+                yield step, Move("reload", step.processes[0])
+            else:
+                yield step, Move("operation", step.processes[0], str(given["name"]))
+        except (LookupError, ValueError, TypeError, RecursionError):
+            raise UsageError(f"the trace lacks the input of step {number}: use the original trace") from None
+
+
+def replay_replicas(trace: Trace, source: ReplicaSource) -> ReplayResult:
+    """Execute a trace of replicas again and compare the views. Updates are opaque, so they may differ."""
+    assert isinstance(trace.bounds, ReplicaBounds)
+    differences: list[tuple[int, str]] = []
+
+    def compare(number: int, recorded: Value, history: History) -> None:
+        now = _encode_view(history)
+        if not is_same_value(now, recorded):
+            then = format_record(recorded)
+            differences.append((number, f"replica {history.me} has {format_record(now)}; the trace has {then}"))
+
+    with Replicas(source, trace.bounds.processes) as replicas:
+        run = Execution(replicas, trace.bounds)
+        for recorded, root in zip(trace.initial, replicas.roots, strict=True):
+            compare(0, recorded, root)
+        for number, (step, move) in enumerate(list_moves(trace), 1):
+            try:
+                if move.sender:
+                    run.take_packet(move.kind, move.replica, move.sender, int(move.what))
+                else:
+                    run.apply(move)
+            except ImpossibleMove as reason:
+                differences.append((number, str(reason)))
+                break
+            for state in step.states:
+                compare(number, state.state, run.histories[state.process])
+        status = _judge_again(trace, run, replicas.start().sync, not differences)
+    step_number, difference = differences[0] if differences else (None, None)
+    text = f"the same: all {pluralize(len(trace.steps), 'step')} give the recorded views"
+    if difference is not None:
+        text = f"different from {f'step {step_number}' if step_number else 'the start'} on: {difference}"
+    if trace.violation is not None:
+        outcome = {"there": "is still violated", "gone": "is not violated in this run"}
+        text += f"; {printable(trace.violation.property)} {outcome.get(status, 'could not be evaluated on this run')}"
+    code = VIOLATED if differences else HOLDS
+    return ReplayResult(not differences, len(trace.steps), step_number, difference, status, text, code)
+
+
+def _judge_again(trace: Trace, run: Execution, is_sync: bool, is_same: bool) -> str:
+    """Return the status of the recorded violation after a replay, as `ReplayResult.violation`."""
+    if trace.violation is None:
+        return "none recorded"
+    if is_same:
+        return "there"
+    has_failed = any(history.reply.error is not None for history in run.histories.values())
+    if len(run.steps) == len(trace.steps):
+        if trace.violation.property == NO_FAILURE:
+            return "there" if has_failed else "gone"
+        if trace.violation.property == CONVERGENCE and not has_failed and (run.is_quiescent or not is_sync):
+            return "there" if len({run.histories[me].reply.view for me in trace.compared}) > 1 else "gone"
+    return "not judged"

@@ -1,0 +1,252 @@
+"""Runs a replica program, and caches its replies in a tree of histories.
+
+A replica depends only on its own inputs, so its state is the sequence of those: a `History`. A program cannot be reset
+to an earlier state, so each history is run from `init` on. One run answers all its prefixes, and prefixes that are
+known already test that the program is deterministic.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import deque
+from collections.abc import Callable, Iterable
+
+from precede.checker.programs import ProgramError
+from precede.checker.programs.child import ChildProcess, ProgramExited, ReplyTimeout
+from precede.checker.programs.failures import RESET_ADVICE, NondeterministicReply
+from precede.checker.programs.pool import BATCH_WAIT_SECONDS, MAX_CHILDREN
+from precede.checker.programs.protocol import LOGGING_ADVICE, ProtocolViolation, error_line, init_line, is_same_json
+from precede.checker.support import portable
+from .protocol import Interface, Reply, parse_interface, parse_reply
+from .source import CLASS_MODEL, ReplicaSource
+
+INPUTS_PER_CHILD = 4000
+"""One more instance of the program is started after this many inputs."""
+MAX_INPUTS_PER_START = 400_000
+"""After this many inputs the instances are replaced, since libraries in WebAssembly leak memory."""
+MAX_PENDING = 600
+"""The number of unanswered inputs up to which an instance gets more."""
+MAX_SPURIOUS_FAILURES = 3
+RECHECK_SAMPLE_SIZE = 100
+SHARED_STATE_ADVICE = "replicas must share nothing, such as a global variable, an attribute of the class or a file"
+UNANSWERED = Reply(b"")
+
+
+class History:
+    """The inputs of replica `me`: those of `parent`, then `line`. `reply` answers that line, or is `UNANSWERED`."""
+
+    __slots__ = ("children", "line", "me", "parent", "reply")
+
+    def __init__(self, me: int, parent: History | None, line: bytes) -> None:
+        self.me, self.parent, self.line, self.reply = me, parent, line, UNANSWERED
+        self.children: dict[bytes, History] | None = None
+
+    def after(self, line: bytes) -> History:
+        """Return this history with one more input; always the same object for the same input."""
+        if self.children is None:
+            self.children = {}
+        child = self.children.get(line)
+        if child is None:
+            child = self.children[line] = History(self.me, self, line)
+        return child
+
+    def prefixes(self) -> list[History]:
+        """Return the histories from `init` to this one."""
+        path = [self]
+        while (parent := path[-1].parent) is not None:
+            path.append(parent)
+        return path[::-1]
+
+    def describe(self) -> str:
+        """List the inputs, for an error message."""
+        inputs = [json.loads(history.line) for history in self.prefixes()]
+        words = [f"receive from {one['from']}" if "from" in one else one.get("name", one["type"]) for one in inputs]
+        return f"{', '.join(words)} at replica {self.me}"
+
+
+class _Failed(Exception):
+    """An instance reported an exception."""
+
+
+class Replicas:
+    """The histories of `processes` replicas of one program. Methods raise ProgramError if it breaks the protocol.
+
+    `answered` counts the histories with a reply, and `receipts` those that end in a receipt. `spurious` lists the
+    failures that a new instance did not repeat, and `remarks` what `programs.control` has seen. Use it in a `with`
+    block, to terminate its processes.
+    """
+
+    def __init__(self, source: ReplicaSource, processes: int) -> None:
+        self.source = source
+        self.roots = tuple(History(me, None, init_line(me, processes)) for me in range(1, processes + 1))
+        self.answered = self.receipts = 0
+        self.has_failed = False
+        self.spurious: list[str] = []
+        self.remarks: set[str] = set()
+        self._replies: dict[bytes, Reply] = {}
+        self._instances: list[tuple[ChildProcess, deque[History]]] = []
+        self._inputs = 0
+        self._max_instances = min(MAX_CHILDREN, portable.worker_count())
+
+    def __enter__(self) -> Replicas:
+        return self
+
+    def __exit__(self, *raised: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Terminate the instances of the program; keep the replies."""
+        while self._instances:
+            self._instances.pop()[0].close()
+
+    def start(self) -> Interface:
+        """Initialise every replica, and return what the program declares."""
+        self.answer(self.roots)
+        for root in self.roots:
+            if root.reply.error is not None:
+                raise ProgramError(f"{self.source.name} failed at its start: {root.reply.error}")
+        try:
+            interfaces = {parse_interface(root.reply.line) for root in self.roots}
+            if len(interfaces) > 1:
+                raise ProtocolViolation("declares different things for different replicas", "all must be alike")
+        except ProtocolViolation as violation:
+            raise self._build_error(violation, self.roots[0]) from None
+        return interfaces.pop()
+
+    def answer(self, histories: Iterable[History], interrupted: Callable[[], bool] = lambda: False) -> None:
+        """Get the replies of these histories. Returns early if `interrupted`, or when it finds a new failure."""
+        wanted = dict.fromkeys(history for history in histories if history.reply is UNANSWERED)
+        inner = {history.parent for history in wanted}
+        queue = deque(history for history in wanted if history not in inner)
+        if self._inputs > MAX_INPUTS_PER_START:
+            self.close()
+            self._inputs = MAX_CHILDREN * INPUTS_PER_CHILD
+        try:
+            while queue or any(pending for _, pending in self._instances):
+                if interrupted():
+                    self.close()
+                    return
+                self._write(queue)
+                if trouble := self._read():
+                    unfinished = [history for _, pending in self._instances for history in pending]
+                    self.close()
+                    if self._confirm_failure(*trouble):
+                        return
+                    queue += (history for history in unfinished if history.reply is UNANSWERED)
+        except BaseException:
+            self.close()  # pending replies would be mistaken for replies to later inputs
+            raise
+
+    def recheck_isolation(self) -> None:
+        """Repeat a sample of the histories of the last replica in a process that has never run another replica.
+
+        In the search one process plays all replicas, so a global variable could carry what the updates do not.
+        """
+        histories = [self.roots[-1]]
+        for history in histories:  # the list grows
+            histories += (child for child in (history.children or {}).values() if child.reply is not UNANSWERED)
+        sample = histories[:: -(1 + len(histories) // RECHECK_SAMPLE_SIZE)]
+        child = self._start_child()
+        try:
+            for history in (prefix for end in sample for prefix in end.prefixes()):
+                if not is_same_json(history.reply.line, line := child.request(history.line)):
+                    what = NondeterministicReply(history.reply.line, line).what
+                    raise ProtocolViolation(f"{what}, in a process of its own", SHARED_STATE_ADVICE)
+        except ProtocolViolation as violation:
+            raise self._build_error(violation, history) from None
+        finally:
+            child.close()
+
+    def _start_child(self) -> ChildProcess:
+        return ChildProcess(self.source.program.words, self.source.program.answer_limit, self.remarks)
+
+    def _write(self, queue: deque[History]) -> None:
+        """Hand histories from the queue to the instances that have room, and wait for replies."""
+        if queue and len(self._instances) < min(1 + self._inputs // INPUTS_PER_CHILD, self._max_instances):
+            self._instances.append((self._start_child(), deque()))
+        share = len(queue) // len(self._instances) + 1
+        for child, pending in self._instances:
+            path: list[History] = []
+            for _ in range(min(share, len(queue))):
+                if len(pending) + len(path) >= MAX_PENDING:
+                    break
+                path += queue.popleft().prefixes()
+            pending += path
+            self._inputs += len(path)
+            child.write(b"\n".join([*[history.line for history in path], b""]))
+        busy = [(child, len(pending)) for child, pending in self._instances if pending]
+        if all(count > MAX_PENDING // 4 for _, count in busy):
+            portable.wait_for_pipes([], [], 3 * BATCH_WAIT_SECONDS)
+        readable = [pipe for child, _ in busy for pipe in child.readable]
+        portable.wait_for_pipes(readable, [pipe for child, _ in busy for pipe in child.writable], 0.05)
+
+    def _read(self) -> tuple[list[History], str] | None:
+        """Store the replies that have come. If an instance fails, return the suspected histories and the symptom."""
+        for child, pending in self._instances:
+            if not pending:
+                continue
+            history = pending[0]
+            try:
+                if not child.read():
+                    child.require_alive()
+                for line in child.lines:
+                    if not pending:
+                        raise ProtocolViolation("printed more than one line for an input", LOGGING_ADVICE)
+                    history = pending[0]
+                    if line != history.reply.line:
+                        self._store(history, line)
+                    pending.popleft()
+                child.lines.clear()
+            except _Failed as failure:
+                return [history], str(failure)
+            except (ProgramExited, ReplyTimeout) as failure:  # its last replies may have been lost in a buffer
+                inner = {history.parent for history in pending}
+                return list(dict.fromkeys(history for history in pending if history not in inner)), failure.what
+            except ProtocolViolation as violation:
+                raise self._build_error(violation, history) from None
+        return None
+
+    def _store(self, history: History, line: bytes) -> None:
+        """Store a reply, or compare it with the earlier one. Raises `_Failed` or `ProtocolViolation`."""
+        reply = self._replies.get(line) or self._replies.setdefault(line, parse_reply(line))
+        if reply.error is not None:
+            raise _Failed(reply.error)
+        if history.reply is UNANSWERED:
+            history.reply = reply
+            self.answered += 1
+            self.receipts += history.line.startswith(b'{"type":"receive"')
+        elif not is_same_json(history.reply.line, line):
+            raise NondeterministicReply(history.reply.line, line)
+
+    def _confirm_failure(self, suspects: list[History], symptom: str) -> bool:
+        """Run the suspects on a new instance, one input at a time. Store the first failure, and return whether any."""
+        child = self._start_child()
+        try:
+            for history in (prefix for suspect in suspects for prefix in suspect.prefixes()):
+                try:
+                    self._store(history, line := child.request(history.line))
+                    continue
+                except _Failed:
+                    reply = parse_reply(line)
+                except ReplyTimeout as failure:
+                    reply = parse_reply(error_line(f"the program {failure.what} (--answer-limit allows more)"))
+                except ProgramExited as failure:
+                    said = f"; {failure.advice}" if "standard error" in failure.advice else ""
+                    reply = parse_reply(error_line(f"the program {failure.what}{said}"))
+                except ProtocolViolation as violation:
+                    raise self._build_error(violation, history) from None
+                if history.reply is not UNANSWERED and history.reply.error is None:
+                    raise self._build_error(NondeterministicReply(history.reply.line, reply.line), history)
+                history.reply, self.has_failed = reply, True
+                return True
+        finally:
+            child.close()
+        self.spurious.append(symptom)
+        if len(self.spurious) > MAX_SPURIOUS_FAILURES:
+            what = f"failed repeatedly ({symptom}), but never in a new process"
+            raise self._build_error(ProtocolViolation(what, RESET_ADVICE), suspects[0])
+        return False
+
+    def _build_error(self, violation: ProtocolViolation, history: History) -> ProgramError:
+        subject = self.source.name if self.source.model == CLASS_MODEL else "the program"
+        return ProgramError(f"{subject} {violation.what}; {violation.advice} (after: {history.describe()})")

@@ -1,0 +1,144 @@
+"""The properties of replicas: Convergence, NoFailure, and the user's invariants on views and steps."""
+
+from __future__ import annotations
+
+import inspect
+import json
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from precede.checker.core.external import NO_FAILURE as NO_FAILURE
+from precede.checker.core.external import excerpt
+from precede.checker.core.loading.user_code import (
+    format_exception,
+    format_names,
+    raise_if_stop,
+    redirect_stdout_to_stderr,
+    run_file,
+)
+from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
+from .histories import History
+
+CONVERGENCE = "Convergence"
+MEANINGS = {
+    CONVERGENCE: "Replicas that have received the same causally complete set of updates have equal views. In a sync "
+    "protocol, all views are equal whenever no packet is in transit.",
+    NO_FAILURE: "No input makes a replica raise an exception, panic, end or hang.",
+}
+SIGNATURES = "(view), (views), (before, after) or (before, step, after)"
+MAX_DIFFERENCES = 3
+_MISSING = object()
+
+
+class ReplicaStep(NamedTuple):
+    """A step as an invariant sees it. `kind` is "operation" (with `name` and `value`), "receive" (with `sender`) or
+    "reload"."""
+
+    replica: int
+    kind: str
+    name: str | None = None
+    value: str | None = None
+    sender: int | None = None
+
+
+@dataclass(frozen=True)
+class Invariant:
+    """A function of the user. `roles` says what its parameters get: view, views, or before, after and perhaps step."""
+
+    name: str
+    function: Callable[..., Any]
+    roles: tuple[str, ...]
+    _verdicts: dict[object, bool] = field(default_factory=dict, compare=False)
+
+    @property
+    def is_global(self) -> bool:
+        """Whether it gets the views of all replicas."""
+        return self.roles == ("views",)
+
+    def holds_after(self, history: History) -> bool:
+        """Evaluate an invariant on one view, or on a step, at the end of a history. Raises PropertyError."""
+        if self.roles == ("view",):
+            return self._evaluate(history.reply.view, lambda: {"view": json.loads(history.reply.view)})
+        if history.parent is None:
+            return True
+        before, after = history.parent.reply.view, history.reply.view
+
+        def arguments() -> dict[str, Any]:
+            event = json.loads(history.line)
+            step = ReplicaStep(history.me, event["type"], event.get("name"), event.get("value"), event.get("from"))
+            return {"before": json.loads(before), "after": json.loads(after), "step": step}
+
+        return self._evaluate((before, after, "step" in self.roles and (history.me, history.line)), arguments)
+
+    def holds_for(self, views: tuple[str, ...]) -> bool:
+        """Evaluate a global invariant on the views of all replicas, as JSON strings. Raises PropertyError."""
+        return self._evaluate(views, lambda: {"views": [json.loads(view) for view in views]})
+
+    def _evaluate(self, key: object, build_arguments: Callable[[], dict[str, Any]]) -> bool:
+        verdict = self._verdicts.get(key)
+        if verdict is None:
+            arguments = [build_arguments()[role] for role in self.roles]
+            shown = excerpt(", ".join(map(repr, arguments)), 200)
+            try:
+                with redirect_stdout_to_stderr():
+                    verdict = self.function(*arguments)
+            except BaseException as error:
+                raise_if_stop(error)
+                raise PropertyError(f"the property {self.name} raised {format_exception(error)}, for {shown}") from None
+            if not isinstance(verdict, bool):
+                returned = excerpt(repr(verdict), 60)
+                raise PropertyError(f"the property {self.name} returned {returned}, not True or False, for {shown}")
+            self._verdicts[key] = verdict
+        return verdict
+
+
+def load_invariant(spec: str | Callable[..., Any]) -> Invariant:
+    """Return the invariant for a function or "path/to/file.py:function". Raises UsageError or SpecificationError."""
+    if callable(spec):
+        name, function = getattr(spec, "__name__", type(spec).__name__), spec
+    else:
+        path, _, attribute = spec.rpartition(":") if ":" in spec else (spec, "", "")
+        if not path.endswith(".py") and not attribute:
+            raise UsageError(
+                f"--property {spec}: the properties of a replica are {CONVERGENCE}, {NO_FAILURE}, and "
+                "your own, given as path/to/file.py:function"
+            )
+        members = vars(run_file(Path(path)).module)
+        if not callable(members.get(attribute)):
+            names = format_names([key for key, value in members.items() if inspect.isfunction(value)])
+            raise UsageError(f"{path} has no function {attribute!r}; its functions: {names}")
+        name, function = spec, members[attribute]
+    try:
+        parameters = inspect.signature(function).parameters.values()
+    except (TypeError, ValueError):
+        raise SpecificationError(f"the property {name} must be a function of {SIGNATURES}") from None
+    names_given = tuple(p.name for p in parameters if p.default is p.empty and "POSITIONAL_" in p.kind.name)
+    usual = {1: ("view",), 2: ("before", "after"), 3: ("before", "step", "after")}.get(len(names_given))
+    if usual is None or (len(names_given) == 2 and {"step", "state", "past"} & set(names_given)):
+        raise SpecificationError(f"the property {name} takes ({', '.join(names_given)}); give it {SIGNATURES}")
+    return Invariant(name, function, names_given if set(names_given) in (set(usual), {"views"}) else usual)
+
+
+def describe_difference(views: Sequence[str], labels: Sequence[str]) -> str:
+    """Say where two views, given as JSON, differ: 'text is "ab" at 1 and "a" at 3'."""
+
+    def show(value: Any) -> str:
+        return "missing" if value is _MISSING else excerpt(json.dumps(value, ensure_ascii=False, sort_keys=True), 80)
+
+    found = list(_find_differences("", json.loads(views[0]), json.loads(views[1])))
+    parts = [
+        f"{excerpt(path, 80) or 'the view'} is {show(one)} {labels[0]} and {show(other)} {labels[1]}"
+        for path, one, other in found[:MAX_DIFFERENCES]
+    ]
+    return "; ".join(parts) + (f"; and {len(found) - MAX_DIFFERENCES} more" if len(found) > MAX_DIFFERENCES else "")
+
+
+def _find_differences(path: str, one: Any, other: Any) -> Iterator[tuple[str, Any, Any]]:
+    if isinstance(one, dict) and isinstance(other, dict) and len(path) < 80:
+        for key in sorted(one.keys() | other.keys()):
+            inner = f"{path}.{key}" if path else key
+            yield from _find_differences(inner, one.get(key, _MISSING), other.get(key, _MISSING))
+    elif one is _MISSING or other is _MISSING or json.dumps(one, sort_keys=True) != json.dumps(other, sort_keys=True):
+        yield path, one, other

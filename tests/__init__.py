@@ -1,0 +1,1 @@
+"""The tests. Their folders mirror those of the sources, and `common` has the code that they share."""

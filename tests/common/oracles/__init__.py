@@ -1,0 +1,1 @@
+"""Reference implementations, which share no code with what they check."""

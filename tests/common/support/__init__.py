@@ -1,0 +1,1 @@
+"""Tools for tests: servers, browsers, sessions and mutations."""

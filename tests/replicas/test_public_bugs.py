@@ -1,0 +1,148 @@
+"""The shipped wrappers find public bugs in the faulty releases of real libraries, and none in the fixed ones.
+
+The tests are marked `sweep` because they install these releases.
+"""
+
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from precede import check
+from precede.checker.output.interchange import export
+from precede.checker.replicas.scripts import build_wrapper
+
+pytestmark = pytest.mark.sweep
+
+
+def install(package, wrapper=None):
+    """Install a release in a folder of its own, write the wrapper there, and return the command or the folder."""
+    folder = Path(re.sub(r"\W", "_", package)).absolute()
+    folder.mkdir()
+    if "==" in package:
+        if sys.version_info >= (3, 13) and "==0.8." in package:
+            pytest.skip(f"{package} has no wheel for this Python")
+        command = [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--target", folder, package]
+    elif shutil.which("npm"):
+        command = ["npm", "install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--silent", package]
+    else:
+        pytest.skip("npm is not installed")
+    subprocess.run(command, check=True)
+    if wrapper is None:
+        return folder
+    program, file = (sys.executable, folder / "replica.py") if "==" in package else ("node", folder / "replica.js")
+    file.write_text(build_wrapper(wrapper))
+    return [program, str(file)]
+
+
+def run_script(result, *command):
+    Path("reproduce.py").write_text(export(result.trace, "python")[".py"])
+    return subprocess.run([sys.executable, "-I", "-S", "reproduce.py", *command], capture_output=True).returncode
+
+
+TABLE = {
+    "automerge-classic": (
+        "automerge", "automerge@1.0.1-preview.6", "automerge@1.0.1-preview.7", {"operations": "set,overwrite"},
+        ("Convergence", 6),
+    ),
+    "automerge": (
+        "automerge", "@automerge/automerge@2.0.3", "@automerge/automerge@2.1.4", {"operations": "set", "reload": 1},
+        ("Convergence", 5),
+    ),
+    "pycrdt": ("pycrdt", "pycrdt==0.8.17", "pycrdt==0.8.31", {"operations": "set,append"}, ("Convergence", 4)),
+    "loro": (
+        "loro", "loro-crdt@1.13.9", "loro-crdt@1.14.0", {"operations": "set,append,batch", "sends": 4},
+        ("NoFailure", 8),
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize(("wrapper", "faulty", "fixed", "options", "expected"), TABLE.values(), ids=TABLE)
+def test_the_table_of_faulty_and_fixed_releases(wrapper, faulty, fixed, options, expected):
+    found = check(program=install(faulty, wrapper), answer_limit=60, **options)
+    assert (found.trace.violation.property, len(found.trace.steps)) == expected
+    assert run_script(found) == 1
+    command = install(fixed, wrapper)
+    result = check(program=command, answer_limit=60, **options)
+    assert result.holds, result
+    assert run_script(found, *command) == 0
+
+
+def test_yjs_converges_but_a_key_that_is_only_overwritten_can_vanish():
+    def key_stays(before, after):
+        return "x" not in before["map"] or "x" in after["map"]
+
+    command = install("yjs@13.6.33", "yjs")
+    found = check(program=command, operations="overwrite", property=[key_stays, "Convergence"], answer_limit=60)
+    assert (found.properties["key_stays"].trace_length, found.properties["Convergence"].verdict) == (5, "holds")
+    assert run_script(found) == 1
+    assert check(program=command, operations="overwrite", property=key_stays, channel="causal", answer_limit=60).holds
+
+
+def test_waku_sds_delivers_the_messages_of_one_sender_out_of_order():
+    def in_order(view):
+        return view == ["a", "d", "g"][: len(view)]
+
+    def check_release(version):
+        replica = shutil.copy(Path(__file__).with_name("sds.mjs"), install(f"@waku/sds@{version}"))
+        return check(replica=replica, writers=1, property=in_order, answer_limit=60)
+
+    found = check_release("0.0.8")
+    assert found.trace.violation.explanation.endswith('["a", "g", "d"]'), found
+    assert check_release("0.0.7").holds
+
+
+def test_the_sync_protocol_of_automerge_converges_unless_a_packet_is_lost():
+    command = install("@automerge/automerge@3.5.0", "automerge-sync")
+    assert check(program=command, operations="overwrite", answer_limit=60).holds
+    assert check(program=command, sends=1, lose=1, answer_limit=60).properties["Convergence"].trace_length == 2
+
+
+@pytest.mark.parametrize("package", ["loro-crdt@1.14.0", "loro-crdt@1.20.0", "pycrdt==0.14.13"])
+def test_a_reload_keeps_the_updates_that_wait_for_others(package):
+    command = install(package, re.match(r"\w+", package)[0])
+    result = check(program=command, operations="set,remove", sends=2, reload=1, answer_limit=60)
+    assert result.holds, result
+
+
+CASES = Path(__file__).parents[1] / "cases" / "libraries"
+SCRIPTS = [
+    (
+        "@automerge/automerge@3.5.0",
+        "automerge_joined_values.cjs",
+        1,
+        "writer: a reader: ab reader after save and load: a",
+    ),
+    ("pycrdt==0.14.13", "pycrdt_lost_text.py", 1, "writer: ab, reader: a"),
+    ("@collabs/collabs@0.13.4", "collabs_early_message.mjs", 1, "writer: ab, reader: a"),
+    ("ywasm@0.18.3", "ywasm_lost_delete.cjs", 1, 'writer: {}, reader: {"key":"value"}'),
+    ("delta-crdts@0.10.3", "delta_crdts_lost_remove.cjs", 1, "writer: Set(0) {} reader: Set(1) { 'a' }"),
+    ("loro-crdt@1.14.0", "loro_pending_delete.cjs", 1, 'writer: "", reader: "a"'),
+    ("loro-crdt@1.20.0", "loro_pending_delete.cjs", 0, 'writer: "", reader: ""'),
+]
+
+
+@pytest.mark.parametrize(("package", "script", "code", "line"), SCRIPTS, ids=[row[0] for row in SCRIPTS])
+def test_a_script_shows_each_bug_of_the_results_page_without_precede(package, script, code, line):
+    program = [sys.executable, "-S"] if script.endswith(".py") else ["node"]
+    done = subprocess.run([*program, shutil.copy(CASES / script, install(package))], capture_output=True, text=True)
+    assert (done.returncode, done.stdout.splitlines()[-1:]) == (code, [line]), done.stderr
+
+
+CLASSES = [
+    ("@collabs/collabs@0.13.4", "collabs.mjs", "append,snapshot", ("NoFailure", 5)),
+    ("ywasm@0.18.3", "ywasm.cjs", "set,remove", ("Convergence", 4)),
+    ("delta-crdts@0.10.3", "delta_crdts.cjs", "set,remove", ("Convergence", 4)),
+    ("diamond-types-node@1.0.2", "diamond_types.cjs", "insert,delete,snapshot", None),
+    ("loro==1.19.0", "loro_replica.py", "append,delete,snapshot", None),
+]
+
+
+@pytest.mark.parametrize(("package", "file", "operations", "expected"), CLASSES, ids=[row[0] for row in CLASSES])
+def test_the_replica_classes_of_the_results_page(package, file, operations, expected):
+    replica = shutil.copy(CASES / "replicas" / file, install(package))
+    result = check(replica=replica, operations=operations, answer_limit=60)
+    assert (None if result.holds else (result.trace.violation.property, len(result.trace.steps))) == expected
