@@ -12,7 +12,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from precede.checker.cli.build_kernels.workloads import format_sample_log
+from precede.checker.cli.kernel_workloads import format_sample_log
 
 ROOT = Path(__file__).parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
@@ -28,24 +28,6 @@ COMMANDS = {
 }
 """Commands with their exit codes."""
 
-COMPILE = """
-from precede.checker.simulation.random_streams import inverse_cdf, UNIFORM
-print(inverse_cdf(0.5, UNIFORM, 5.0))
-"""
-"""Uses the compiler, which the packaged kernels do not need."""
-
-DIGESTS = """
-from pathlib import Path
-from precede import checker
-from precede.checker.support.native import parallel_compiler, prebuilt, runtime, source_digest
-for file in sorted(Path(checker.__file__).parent.rglob(prebuilt.KERNELS_FILE)):
-    for listed in prebuilt.read_prebuilt(file.parent).values():
-        if found := parallel_compiler._resolve_kernel(listed.kernel, listed.argument_types):
-            print(source_digest.build_symbol_name(found[0], runtime.marshal_arguments(found[1])[0]))
-"""
-"""A program that prints the symbol name of each packaged kernel (a precompiled function). The names contain a
-digest of the source, and must be the same in every environment."""
-
 
 def requirements(lines):
     """Parse the requirements that apply to this Python."""
@@ -54,7 +36,7 @@ def requirements(lines):
 
 def output(*command, cwd, code=0):
     """Run a command, assert that it exits with `code`, and return its standard output."""
-    environment = os.environ | {"NUMBA_CACHE_DIR": str(cwd / "kernels"), "PYTHONDONTWRITEBYTECODE": ""}
+    environment = os.environ | {"PRECEDE_CACHE_DIR": str(cwd / "kernels"), "PYTHONDONTWRITEBYTECODE": ""}
     ended = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True)
     assert ended.returncode == code, f"{command}: {ended.stdout}{ended.stderr}"
     return ended.stdout
@@ -66,15 +48,13 @@ def install_and_use(folder, pins=()):
         shutil.copytree(ROOT / name, folder / "source" / name, ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, folder / "source")
-    digests = output(sys.executable, "-c", DIGESTS, cwd=folder)
     python = folder / "environment/bin/python"
     output(python, "-m", "pip", "install", "--no-compile", "./source", *pins, cwd=folder)
     print(output(python, "--version", cwd=folder), output(python, "-m", "pip", "freeze", cwd=folder))
-    assert output(python, "-c", COMPILE, cwd=folder) == "5.0\n"
-    assert output(python, "-c", DIGESTS, cwd=folder) == digests != ""
     (folder / "log").write_text("".join(format_sample_log()))
     for command, code in COMMANDS.items():
         output(python, "-m", "precede", *command.split(), cwd=folder, code=code)
+    assert list((folder / "kernels").rglob("*.kernel")), "the kernels ran as plain Python"
     for engine in ("auto", "spark"):
         query = ("query", "tables", "SELECT count(*) AS n FROM states", "--engine", engine)
         assert "484" in output(python, "-m", "precede", *query, cwd=folder).split()

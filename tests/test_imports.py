@@ -46,10 +46,10 @@ def test_every_package_has_a_layer_in_the_contract():
 
 def test_no_dynamic_import_goes_around_the_layers():
     """Only the listed modules import dynamically. Each imports from its own package, from a lower layer, or a module
-    named by a user or by a stored kernel. `core.claims` looks up the papers' claims by name."""
+    named by a user. `core.claims` looks up the papers' claims by name."""
     dynamic = re.compile(r"\b(import_module|__import__)\(")
     assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
-        "precede.models.catalog", "api", "entrance", "support.compat", "support.native.parallel_compiler",
+        "precede.models.catalog", "api", "entrance", "support.compat",
         "programs.injected.precede_host", "programs.injected.sitecustomize", "replicas.wrappers.runner", "core.claims",
     }  # fmt: skip
 
@@ -87,13 +87,9 @@ LOADER = {name for name in MODULES if name.startswith(f"{CHECKER}support.native.
 """The modules of the native loader, which compiles and loads kernels (compiled functions)."""
 
 
-def test_only_the_kernel_builder_goes_past_the_interface_of_the_native_loader():
-    used = {
-        other
-        for name, other in import_edges()
-        if name not in LOADER and not name.startswith(f"{CHECKER}cli.build_kernels")
-    }
-    assert used & LOADER == {f"{CHECKER}support.native.kernels"}
+def test_no_module_goes_past_the_interface_of_the_native_loader():
+    used = {other for name, other in import_edges() if name not in LOADER}
+    assert used & LOADER <= {f"{CHECKER}support.native.kernels", f"{CHECKER}support.native.arrays"}
 
 
 def test_the_native_loader_imports_only_the_foundation():

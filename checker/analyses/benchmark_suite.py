@@ -113,7 +113,7 @@ class Suite:
     def _check(self, arguments: str, folder: Path, command: Sequence[str] = PRECEDE, first_use: bool = False) -> Timing:
         command = [*command, "check", *shlex.split(arguments), "--time-limit", f"{self.seconds:g}", "--json", "-"]
         with TemporaryDirectory(dir=folder) as cache:
-            variables = {"PRECEDE_PREBUILT": "0", "NUMBA_CACHE_DIR": cache} if first_use else {}
+            variables = {"PRECEDE_CACHE_DIR": cache} if first_use else {}
             child = run_child(command, complete=False, cwd=folder, env=os.environ | variables)
         result = child.output
         counts = result["distinct_states"], result["transitions"]

@@ -70,10 +70,11 @@ def _load_commands() -> dict[str, click.Command]:
     from .teach import teach
     from .tlc import tlc
     from .trace import trace
+    from .warm_cache import warm_cache
 
     commands = (
         list_models, check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare, prove,
-        minimal, claims, readings, findings, audit, study, explore, query, *ALIASES.values(),
+        minimal, claims, readings, findings, audit, study, explore, query, warm_cache, *ALIASES.values(),
     )  # fmt: skip
     for command in commands:
         improve_help(command, str(command.name))

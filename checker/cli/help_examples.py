@@ -148,6 +148,10 @@ EXAMPLES = {
         "study plots jang": "the figures of one study",
         "study plots jang sa": "of two",
     },
+    "warm-cache": {
+        "warm-cache": "compile what the cache lacks",
+        "warm-cache --quiet": "the same, in a build script",
+    },
     "study columns": {
         "study columns": "all columns",
         "study columns | grep bytes": "those about sizes",

@@ -35,6 +35,7 @@ COMMAND_GROUPS = {
         "study": "Simulate what algorithms cost with many processes.",
         "explore": "Explore a model on Spark, and store its states as tables.",
         "query": "Run SQL queries on those tables.",
+        "warm-cache": "Compile all kernels now, for a CI image or Spark workers.",
     },
     "The papers": {
         "claims": "Decide the papers' claims, and the readings of their ambiguous steps.",

@@ -91,7 +91,7 @@ def test_claims_and_readings_are_decided_together(capsys):
 def test_the_help_lists_every_visible_command_in_one_group(capsys):
     grouped = [name for commands in COMMAND_GROUPS.values() for name in commands]
     assert sorted(grouped) == sorted(name for name, command in cli.commands.items() if not command.hidden)
-    assert re.findall(r"^  ([a-z]+)  +[A-Z]", run_and_capture("--help", capsys)[1], re.MULTILINE) == grouped
+    assert re.findall(r"^  ([a-z][a-z-]+)  +[A-Z]", run_and_capture("--help", capsys)[1], re.MULTILINE) == grouped
 
 
 def test_the_list_has_one_line_for_each_model(capsys):

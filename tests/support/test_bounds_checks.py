@@ -1,6 +1,6 @@
 """Tests that no kernel (a compiled function) indexes an array out of range, and that Numba agrees with our compiler.
 
-With PRECEDE_BOUNDS_CHECKS=1, Numba compiles the kernels with bounds checks, and no prebuilt code is loaded.
+With PRECEDE_BOUNDS_CHECKS=1, Numba compiles the kernels with bounds checks, and no cached code is loaded.
 Every command must give the same result both ways.
 """
 
@@ -11,7 +11,7 @@ import sys
 
 import pytest
 
-from precede.checker.cli.build_kernels.workloads import COMMANDS, NORMAL_EXIT_CODES, SAMPLE_SCENARIO, format_sample_log
+from precede.checker.cli.kernel_workloads import COMMANDS, NORMAL_EXIT_CODES, SAMPLE_SCENARIO, format_sample_log
 
 pytestmark = pytest.mark.sweep
 
@@ -27,11 +27,12 @@ SMALL = (
 counterexamples."""
 
 PROGRAM = """
-import json, sys
+import gc, json, sys
 from precede.checker import cli
-from precede.checker.cli.build_kernels import __main__ as building
+from precede.checker.support.native.runtime import Kernel
 codes = [cli.run([*line.split(), "--json", f"{number}.json"]) for number, line in enumerate(sys.argv[1:])]
-print(json.dumps({"codes": codes, "loaded": len(building.collect_used_kernels(0))}))
+loaded = sum(len(each.entries) for each in gc.get_objects() if issubclass(type(each), Kernel))
+print(json.dumps({"codes": codes, "loaded": loaded}))
 """
 
 
@@ -69,6 +70,6 @@ def test_bounds_checks_change_no_answer(lines, tmp_path):
 
 
 def test_the_kernels_of_spark_workers_stay_in_bounds(tmp_path):
-    program = "from precede.checker.cli.build_kernels.workloads import exercise_spark_tasks; exercise_spark_tasks()"
+    program = "from precede.checker.cli.kernel_workloads import exercise_spark_tasks; exercise_spark_tasks()"
     environment = os.environ | {"PRECEDE_BOUNDS_CHECKS": "1", "NUMBA_OPT": "0"}
     subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=environment, check=True)

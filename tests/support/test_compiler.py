@@ -14,11 +14,12 @@ import pytest
 
 from precede.checker.support.native import kernels
 from precede.checker.support.native.bounds_checks import CheckedKernel
+from precede.checker.support.native.disk_cache import KernelCache
 
 
 @pytest.fixture(autouse=True)
 def no_cache(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kernels, "CACHE", None)
+    monkeypatch.setattr(kernels, "CACHE", KernelCache([]))
 
 
 def loops(values, a, b):

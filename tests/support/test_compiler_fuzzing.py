@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 
 from precede.checker.support.native import kernels
+from precede.checker.support.native.disk_cache import KernelCache
 
 HEAD = """
 def bump(values, amount):
@@ -118,5 +119,5 @@ def check_program(seed: int, file: Path) -> None:
 
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.sweep) for seed in range(4, 60))])
 def test_a_random_kernel_computes_what_python_does(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kernels, "CACHE", None)
+    monkeypatch.setattr(kernels, "CACHE", KernelCache([]))
     check_program(seed, tmp_path / "generated.py")

@@ -1,86 +1,199 @@
-"""Tests of the first run on a computer for which the package has no kernels (compiled functions)."""
+"""Tests of the first run, which compiles its kernels, and of the cache that later runs read."""
 
 from __future__ import annotations
 
+import ast
+import inspect
 import json
 import os
+import pkgutil
 import signal
 import subprocess
 import sys
+import time
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from precede.checker.support.native import kernels, parallel_compiler
-from precede.checker.support.native.prebuilt import PrebuiltKernel
-from precede.checker.support.native.runtime import CompiledKernel
-
-NOTICE = f"precede: {kernels.COMPILING_MESSAGE}\n"
-
-
-def test_a_kernel_is_expected_if_every_matching_workload_runs_it() -> None:
-    workloads = {"common": 0b0111, "histories": 0b0011, "symmetry": 0b0010, "states": 0b0100, "audit": 0b1000}
-    listed = [PrebuiltKernel(CompiledKernel(name, [], name.encode()), [], bits) for name, bits in workloads.items()]
-
-    def expected(*requested: str) -> list[str]:
-        found = parallel_compiler.find_related(listed, [workloads[name] for name in requested])
-        return [each.compiled.name for each in found]
-
-    assert expected("common") == ["common"]
-    assert expected("histories", "common") == expected("audit", "histories") == ["histories", "common"]
-    assert expected("symmetry", "histories") == ["histories", "symmetry", "common"]
+from precede.checker import cli
+from precede.checker.support.native import compiler, disk_cache, kernels
+from precede.checker.support.native.disk_cache import KernelCache, list_cache_folders
+from precede.checker.support.native.runtime import Kernel
 
 
-@pytest.mark.parametrize("is_cached", [True, False])
-def test_python_callers_are_told_once(is_cached: bool, tmp_path: Path, monkeypatch: Any, caplog: Any) -> None:
-    def double(number):
-        return 2 * number
+def double(number):
+    return 2 * number
 
-    monkeypatch.setattr(kernels, "CACHE", tmp_path if is_cached else None)
-    monkeypatch.setattr(kernels, "notice_handlers", [])
-    monkeypatch.setattr(kernels, "_compiled_here", [])
+
+@pytest.fixture
+def use_folders(monkeypatch: Any) -> Any:
+    """Return a function that acts as a new process would, with these cache folders."""
+
+    def use(*folders: Path) -> None:
+        monkeypatch.setattr(kernels, "CACHE", KernelCache(folders))
+        monkeypatch.setattr(kernels, "notice_handlers", [])
+        monkeypatch.setattr(kernels, "_compiled_here", [])
+
+    return use
+
+
+@pytest.fixture
+def unwritable(tmp_path: Path) -> Path:
+    """Return a folder that not even root can create."""
+    (tmp_path / "file").touch()
+    return tmp_path / "file" / "kernels"
+
+
+def test_the_variables_choose_the_folder_in_their_order(tmp_path: Path, monkeypatch: Any) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("PRECEDE_CACHE_DIR", raising=False)
+    monkeypatch.delenv("NUMBA_CACHE_DIR", raising=False)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    beside_sources = Path(kernels.__file__).parent / "__pycache__/kernels"
+    assert list_cache_folders() == [tmp_path / "precede/kernels", beside_sources]
+    monkeypatch.setenv("NUMBA_CACHE_DIR", "old")
+    assert list_cache_folders() == [tmp_path / "old/kernels"]
+    monkeypatch.setenv("PRECEDE_CACHE_DIR", "new")
+    assert list_cache_folders() == [tmp_path / "new/kernels"]
+
+
+def test_the_next_folder_stands_in_for_a_read_only_home(use_folders: Any, unwritable, tmp_path, caplog) -> None:
+    use_folders(unwritable, tmp_path / "second")
+    assert kernels.kernel(double)(2) == 4
+    assert [file.suffix for file in (tmp_path / "second").iterdir()] == [".kernel"]
+    assert (caplog.messages, kernels.compilation_notes()) == ([], ())
+
+
+def test_a_read_only_cache_is_read(use_folders: Any, tmp_path: Path, monkeypatch: Any, caplog: Any) -> None:
+    use_folders(tmp_path)
+    kernels.kernel(double)(2)
+    use_folders(tmp_path)
+    monkeypatch.setattr(disk_cache, "_can_write_to", lambda folder: False)
+    monkeypatch.delattr(compiler, "compiled")
+    assert kernels.kernel(double)(3) == 6
+    assert (caplog.messages, kernels.compilation_notes()) == ([], ())
+
+
+def test_without_a_writable_folder_callers_are_told_once(use_folders: Any, unwritable: Path, caplog: Any) -> None:
+    use_folders(unwritable)
     assert (kernels.kernel(double)(2), kernels.kernel(double)(1.5)) == (4, 3.0)
-    assert caplog.messages == [f"precede: {kernels.COMPILING_MESSAGE if is_cached else kernels.NOT_CACHED_NOTE}"]
+    assert caplog.messages == [f"precede: {kernels.NOT_CACHED_NOTE}"]
+    assert kernels.compilation_notes() == (kernels.NOT_CACHED_NOTE,)
+
+
+def test_a_failed_write_is_noted_and_leaves_nothing(use_folders: Any, tmp_path: Path, monkeypatch: Any) -> None:
+    def fail(*arguments: Any) -> None:
+        raise OSError("No space left on device")
+
+    use_folders(tmp_path)
+    monkeypatch.setattr(Path, "replace", fail)
+    assert kernels.kernel(double)(2) == 4
+    assert (kernels.compilation_notes(), list(tmp_path.iterdir())) == ((kernels.NOT_CACHED_NOTE,), [])
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_compilation_is_announced_once_on_a_terminal(is_terminal, use_folders, tmp_path, monkeypatch) -> None:
+    shown: list[str] = []
+    use_folders(tmp_path)
+    monkeypatch.setattr(kernels, "notify", shown.append)
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: is_terminal)
+    assert (kernels.kernel(double)(2), kernels.kernel(double)(1.5)) == (4, 3.0)
+    assert shown == ([f"precede: {kernels.COMPILING_MESSAGE}"] if is_terminal else [])
+
+
+def test_warming_a_cache_that_cannot_be_written_is_an_error(use_folders: Any, unwritable: Path, capsys: Any) -> None:
+    use_folders(unwritable)
+    assert cli.run(["warm-cache"]) == 153
+    advice = "set PRECEDE_CACHE_DIR to a writable folder"
+    assert capsys.readouterr().err == f"precede: cannot write to {unwritable.parent}: {advice}\n"
 
 
 def start(line: str, cache: Path | None) -> subprocess.Popen[str]:
-    """Start a check, with the package's kernels if there is no `cache`."""
-    switch = {"PRECEDE_PREBUILT": "0", "NUMBA_CACHE_DIR": str(cache)} if cache else {}
+    """Start a check, with the usual cache if there is no `cache`."""
+    switch = {"PRECEDE_CACHE_DIR": str(cache)} if cache else {}
     command = [sys.executable, "-m", "precede.checker.cli", "check", *line.split(), "--json", "-"]
     pipe = subprocess.PIPE
     return subprocess.Popen(command, env=os.environ | switch, stdout=pipe, stderr=pipe, text=True, process_group=0)
 
 
-def finish(process: subprocess.Popen[str]) -> tuple[Any, str]:
-    """Return the result without measurements, and the standard error. Nothing may be left running."""
+def finish(process: subprocess.Popen[str]) -> Any:
+    """Return the result without measurements. Nothing may be printed to standard error, or left running."""
     output, errors = process.communicate(timeout=300)
-    assert "Traceback" not in errors
+    assert errors == ""
     with pytest.raises(ProcessLookupError):
         os.killpg(process.pid, 0)
 
     def keep(fields: dict[str, Any]) -> dict[str, Any]:
         return {name: value for name, value in fields.items() if "seconds" not in name and "memory" not in name}
 
-    return json.loads(output, object_hook=keep), errors
+    return json.loads(output, object_hook=keep)
+
+
+def list_files(cache: Path) -> dict[str, int]:
+    """Return the time of the last change of each file in a cache."""
+    return {file.name: file.stat().st_mtime_ns for file in cache.glob("kernels/*")}
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("line", ["ks --sends 3 --workers 4", "null --sends 3 --engine states --workers 1"])
 def test_two_first_runs_at_once_give_the_usual_result_and_a_third_compiles_nothing(line: str, tmp_path: Path) -> None:
-    expected = finish(start(line, None))[0]
-    assert [finish(each) for each in [start(line, tmp_path), start(line, tmp_path)]] == [(expected, NOTICE)] * 2
-    compiled = sorted(tmp_path.rglob("*.kernel"))
-    assert finish(start(line, tmp_path)) == (expected, "")
-    assert sorted(tmp_path.rglob("*.kernel")) == compiled
-    assert not [file for file in compiled if "walk_at_random" in file.name or ".audit." in file.name]
+    expected = finish(start(line, None))
+    assert [finish(each) for each in [start(line, tmp_path), start(line, tmp_path)]] == [expected] * 2
+    compiled = list_files(tmp_path)
+    assert compiled and all(name.endswith(".kernel") for name in compiled)
+    assert finish(start(line, tmp_path)) == expected
+    assert list_files(tmp_path) == compiled
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("send", [os.kill, os.killpg], ids=["process", "terminal"])
 def test_ctrl_c_during_compilation_leaves_a_usable_cache(send: Any, tmp_path: Path) -> None:
     process = start("ks --workers 2", tmp_path)
-    assert process.stderr is not None and process.stderr.readline() == NOTICE
+    while len(list(tmp_path.rglob("*.kernel"))) < 3 and process.poll() is None:
+        time.sleep(0.01)
     send(process.pid, signal.SIGINT)
-    assert finish(process)[0]["verdict"] == "incomplete" and process.returncode == 3
-    assert finish(start("ks --sends 2", tmp_path))[0] == finish(start("ks --sends 2", None))[0]
+    assert finish(process)["verdict"] == "incomplete" and process.returncode == 3
+    assert finish(start("ks --sends 2", tmp_path)) == finish(start("ks --sends 2", None))
+
+
+def called_from_python(module: Any) -> set[str]:
+    """Return the kernels that a module refers to outside of other kernels."""
+    plain = [
+        part
+        for part in ast.parse(inspect.getsource(module)).body
+        if not {getattr(d, "id", "") for d in getattr(part, "decorator_list", ())} & {"kernel", "inlined"}
+    ]
+    names = {node.id for part in plain for node in ast.walk(part) if isinstance(node, ast.Name)}
+    return {value.name for name, value in vars(module).items() if name in names and isinstance(value, Kernel)}
+
+
+CHECK = """
+import sys
+from precede.checker import cli
+for engine in ("histories", "states"):
+    cli.run(["check", "ks", "--sends", "3", "--engine", engine])
+slow = "numba", "scipy", "precede.checker.support.native.compiler"
+print(*(name for name in slow if name in sys.modules), "loaded")
+"""
+
+
+@pytest.mark.sweep
+def test_a_warmed_cache_has_every_kernel_and_no_compiler_is_loaded(tmp_path: Path) -> None:
+    def run(*arguments: str) -> str:
+        environment = os.environ | {"PRECEDE_CACHE_DIR": str(tmp_path), "PRECEDE_PREBUILT": "1"}
+        return subprocess.check_output([sys.executable, *arguments], env=environment, text=True)
+
+    output = run("-m", "precede", "warm-cache")
+    compiled = list_files(tmp_path)
+    assert output.endswith(f"kernels compiled now: {len(compiled)}\n")
+    called: set[str] = set()
+    for name in ("search.explicit", "search.histories", "spark.explore", "audit"):
+        package = import_module(f"precede.checker.{name}")
+        for found in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
+            called |= called_from_python(import_module(found.name))
+    assert len(called) > 80
+    assert called - {name.rpartition("-")[0] for name in compiled} == set()
+    assert run("-c", CHECK).splitlines()[-1] == "loaded"
+    assert run("-m", "precede.checker.cli.build_kernels", "--check").endswith("kernels compiled now: 0\n")

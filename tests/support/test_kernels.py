@@ -13,7 +13,8 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from precede.checker.support.native import kernels, runtime
+from precede.checker.support.native import disk_cache, kernels, runtime
+from precede.checker.support.native.disk_cache import KernelCache
 from precede.checker.support.native.kernels import flat, prefetch
 
 pytestmark = pytest.mark.filterwarnings("error")
@@ -57,7 +58,7 @@ def arguments(offset=0, negate=False):
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """An empty folder that serves as the kernel cache."""
-    monkeypatch.setattr(kernels, "CACHE", tmp_path)
+    monkeypatch.setattr(kernels, "CACHE", KernelCache([tmp_path]))
     return tmp_path
 
 
@@ -113,14 +114,14 @@ def test_a_damaged_file_is_compiled_anew(folder: Path) -> None:
     whole = file.read_bytes()
     for damaged in (b"", whole[:-20], whole[:-1] + b"x", b"[]\n" + whole, b"1", whole.replace(b"int64", b"bool")):
         file.write_bytes(damaged)
-        assert runtime.load_kernel(file) is None
+        assert disk_cache.load_kernel(file) is None
         assert kernels.kernel(total)(*arguments()) == 998
-        assert runtime.load_kernel(file) is not None
+        assert disk_cache.load_kernel(file) is not None
 
 
 def test_the_file_of_another_kernel_is_not_run(folder: Path) -> None:
-    runtime.save_kernel(folder / "one.kernel", runtime.CompiledKernel("other", "int64", b"code"))
-    assert runtime.load_kernel(folder / "one.kernel") is None
+    disk_cache.save_kernel(folder / "one.kernel", runtime.CompiledKernel("other", "int64", b"code"))
+    assert disk_cache.load_kernel(folder / "one.kernel") is None
 
 
 def test_changed_globals_never_select_outdated_code(folder: Path) -> None:
@@ -141,7 +142,7 @@ def test_changed_globals_never_select_outdated_code(folder: Path) -> None:
 
 
 def test_without_a_folder_kernels_are_compiled_for_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(kernels, "CACHE", None)
+    monkeypatch.setattr(kernels, "CACHE", KernelCache([]))
     assert kernels.kernel(total)(*arguments()) == 998
 
 

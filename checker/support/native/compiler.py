@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-import llvmlite.binding as llvm
-
 from .ir_builder import (
     DECLARATIONS,
     FLOAT,
@@ -27,7 +25,8 @@ from .ir_builder import (
     split,
     type_of,
 )
-from .runtime import DATA_OFFSET, MAX_RESULTS, CompiledKernel, Kernel, target_machine
+from .llvm_backend import emit_object_code
+from .runtime import DATA_OFFSET, MAX_RESULTS, CompiledKernel, Kernel
 from .translator import Module
 
 RESULT_TYPES = {"b": "bool", "i": "int64", "u": "uint64", "f": "float64"}
@@ -97,7 +96,7 @@ def compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledK
         name=name, count=len(ranks), ranks=", ".join(f"i8 {rank}" for rank in ranks), frame_words=words,
         frame_bytes=8 * words, data_offset=DATA_OFFSET, body=builder.body(),
     )  # fmt: skip
-    code = _emit_object_code("".join([entry, *(each.text for each in module.functions.values()), DECLARATIONS]))
+    code = emit_object_code("".join([entry, *(each.text for each in module.functions.values()), DECLARATIONS]))
     return CompiledKernel(name, results if isinstance(result.type, Group) else results[0], code)
 
 
@@ -123,16 +122,3 @@ def _store_results(builder: Builder, values: list[Value]) -> list[str]:
         builder.store(builder.view(words, constant(place)), value)
     builder.block.append("ret void")
     return names
-
-
-def _emit_object_code(text: str) -> bytes:
-    machine = target_machine()
-    module = llvm.parse_assembly(text)
-    module.triple, module.data_layout = machine.triple, str(machine.target_data)
-    module.verify()
-    options = llvm.create_pipeline_tuning_options(speed_level=2)
-    options.loop_vectorization, options.loop_unrolling = True, False
-    passes = llvm.create_pass_builder(machine, options)
-    passes.getModulePassManager().run(module, passes)
-    code: bytes = machine.emit_object(module)
-    return code

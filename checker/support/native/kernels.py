@@ -1,120 +1,59 @@
-"""The `@kernel` and `@inlined` decorators, and the on-disk cache of the native code that they produce.
+"""The `@kernel` and `@inlined` decorators, and the choice of how a kernel runs.
 
-A *kernel* is a Python function that runs as native code. The package ships the code of all kernels (`prebuilt`). On
-another platform, or after a change of the sources (`source_digest`), `compiler` compiles a kernel at its first call,
-once for each combination of argument types. Later runs load the cached file (`runtime`). Each version of LLVM and each
-processor has its own cache folder.
+A *kernel* is a Python function that runs as native code. `compiler` compiles it at its first call, once for each
+combination of argument types, and later runs load the code from `disk_cache`. With `PRECEDE_KERNELS=python`, and where
+LLVM does not work, kernels run as plain Python instead (`python_mode`).
 """
 
 from __future__ import annotations
 
-import hashlib
 import os
-import shutil
+import sys
 from collections.abc import Callable
-from contextlib import suppress
 from importlib.util import find_spec
-from pathlib import Path
 from typing import Any, cast
 
-import llvmlite
-
 from ..clock import pause_time_limit
-from ..errors import EnvironmentProblem
+from ..errors import EnvironmentProblem, UsageError
 from ..hooks import notice_handlers, notify
-from ..portable import user_cache
 from .arrays import Parameters, Returned, TypedKernel
-from .prebuilt import is_supported_platform, read_prebuilt
-from .runtime import (
-    ArgumentTypes,
-    CompiledKernel,
-    Kernel,
-    KernelDispatch,
-    LoadedKernel,
-    describe_target,
-    flat,
-    load_kernel,
-    prefetch,
-    save_kernel,
-)
+from .disk_cache import KernelCache, list_cache_folders
+from .llvm_backend import LoadedKernel, start_llvm
+from .runtime import ArgumentTypes, CompiledKernel, Entry, Kernel, KernelDispatch, LLVMFailure, flat, prefetch
 from .source_digest import build_symbol_name
 
-__all__ = ["KernelDispatch", "compilation_notes", "flat", "inlined", "kernel", "list_cached_kernels", "prefetch"]
-"""The whole interface of the native loader. Only the builder of the packaged kernels imports its other modules."""
+__all__ = [
+    "KernelDispatch",
+    "compilation_notes",
+    "flat",
+    "inlined",
+    "kernel",
+    "list_cached_kernels",
+    "prefetch",
+    "require_cache_folder",
+]
+"""With the type aliases of `arrays`, this is all that other packages import from this one."""
 
 BOUNDS_CHECKS = os.environ.get("PRECEDE_BOUNDS_CHECKS", "") not in ("", "0")
-"""Whether kernels bypass the loader and run through `numba.njit` with bounds checks (`bounds_checks`)."""
+"""Whether kernels bypass our compiler, and run through `numba.njit` with bounds checks (`bounds_checks`)."""
 
-USE_PREBUILT = os.environ.get("PRECEDE_PREBUILT") != "0"
-"""False if the package's kernels are to be ignored, as on a platform for which there are none."""
+MODE = os.environ.get("PRECEDE_KERNELS") or "native"
+"""How kernels run: "native" or "python"."""
 
-MIN_FREE_BYTES = 4 << 20
-"""Free bytes required in a new cache folder; all kernels together need less."""
+CACHE = KernelCache(list_cache_folders())
 
-SUFFIX = ".kernel"
-
-MAX_OLD_CACHES = 4
-"""How many other cache folders may remain beside the current one."""
-
-COMPILING_MESSAGE = "compiling kernels for this computer: this takes a few seconds, and happens once for each kernel"
+COMPILING_MESSAGE = "compiling kernels: this takes a few seconds, and happens once for each kernel"
 
 NOT_CACHED_NOTE = (
     "compiled kernels are not kept, so every run compiles them anew: no cache folder can be written "
-    "(NUMBA_CACHE_DIR names one)"
+    "(PRECEDE_CACHE_DIR names one)"
 )
-
-
-def _platform_digest() -> str:
-    """Return a digest that identifies the compiler and the processor."""
-    return hashlib.sha256(f"{llvmlite.__version__} {describe_target()}".encode()).hexdigest()[:16]
-
-
-def _is_writable(folder: Path) -> bool:
-    """Return whether files can be written in `folder`, creating it if necessary."""
-    try:
-        new = not folder.is_dir()
-        folder.mkdir(parents=True, exist_ok=True)
-        probe = folder / f".probe-{os.getpid()}"
-        try:
-            probe.write_bytes(bytes(MIN_FREE_BYTES if new else 1))
-        finally:
-            probe.unlink(missing_ok=True)
-    except OSError:
-        return False
-    return True
-
-
-def _find_cache_folder() -> Path | None:
-    """Return the first writable cache folder (NUMBA_CACHE_DIR, beside the sources, user's cache), or None."""
-    own = os.environ.get("NUMBA_CACHE_DIR")
-    places = [Path(own).absolute()] if own else [Path(__file__).parent / "__pycache__", user_cache()]
-    return next(filter(_is_writable, (place / f"kernels-{_platform_digest()}" for place in places if place)), None)
-
-
-def _prune_old_caches(folder: Path) -> None:
-    """Remove old cache folders beside `folder`. The newest few stay, since other installations may use them."""
-    others = [path for path in folder.parent.glob("kernels-*") if path != folder]
-    with suppress(OSError):  # another process may do the same
-        for old in sorted(others, key=os.path.getmtime)[:-MAX_OLD_CACHES]:
-            shutil.rmtree(old, ignore_errors=True)
-
 
 _compiled_here: list[str] = []
 """The kernels that this process had to compile."""
 
-CACHE = _find_cache_folder()
-if CACHE is not None:
-    _prune_old_caches(CACHE)
-
-
-def compilation_notes() -> tuple[str, ...]:
-    """Return a note for the result if this process compiled kernels and could not cache them."""
-    return (NOT_CACHED_NOTE,) if CACHE is None and _compiled_here else ()
-
-
-def list_cached_kernels() -> frozenset[str]:
-    """Return the file names of the kernels that any process has compiled and cached so far."""
-    return frozenset(file.name for file in CACHE.glob(f"*{SUFFIX}")) if CACHE is not None else frozenset()
+_llvm_failure: LLVMFailure | None = None
+"""Set once LLVM has failed in this process. It is not tried again."""
 
 
 def kernel(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters, Returned]:
@@ -128,53 +67,85 @@ def inlined(function: Callable[Parameters, Returned]) -> TypedKernel[Parameters,
     return cast("TypedKernel[Parameters, Returned]", _wrap(function, inline=True))
 
 
+def compilation_notes() -> tuple[str, ...]:
+    """Return a note for the result if this process compiled kernels and could not cache them."""
+    return (NOT_CACHED_NOTE,) if _compiled_here and not CACHE.is_writable else ()
+
+
+def list_cached_kernels() -> frozenset[str]:
+    """Return the file names of the kernels that any process has compiled and cached so far."""
+    return CACHE.list_files()
+
+
+def require_cache_folder() -> str:
+    """Return the folder that receives compiled kernels. Raises EnvironmentProblem if none would be stored."""
+    if MODE == "python" or BOUNDS_CHECKS:
+        raise EnvironmentProblem("no kernels are cached while PRECEDE_KERNELS=python or PRECEDE_BOUNDS_CHECKS is set")
+    if _llvm_failure is not None:
+        raise EnvironmentProblem(f"kernels cannot be compiled, because LLVM does not work: {_llvm_failure}")
+    if not CACHE.is_writable:
+        tried = " or ".join(str(folder.parent) for folder in CACHE.folders)
+        raise EnvironmentProblem(f"cannot write to {tried}: set PRECEDE_CACHE_DIR to a writable folder")
+    return str(CACHE.writable_folder)
+
+
 def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:
     if BOUNDS_CHECKS:
         if find_spec("numba") is None:
             raise EnvironmentProblem("PRECEDE_BOUNDS_CHECKS needs Numba: pip install numba")
         from .bounds_checks import CheckedKernel
 
-        return CheckedKernel(function, inline, _load_or_compile)
-    return Kernel(function, inline, _load_or_compile)
+        return CheckedKernel(function, inline, _provide_entry)
+    return Kernel(function, inline, _provide_entry)
 
 
-def find_native_code(kernel: Kernel, name: str) -> CompiledKernel | None:
-    """Return a kernel's native code from the package or the cache folder; None if there is none."""
-    folder = Path(kernel.function.__code__.co_filename).parent
-    if USE_PREBUILT and is_supported_platform() and (found := read_prebuilt(folder).get(name)):
-        return found.compiled
-    return load_kernel(CACHE / f"{name}{SUFFIX}") if CACHE is not None else None
+def _provide_entry(kernel: Kernel, arguments: tuple[Any, ...], types: ArgumentTypes) -> Entry:
+    """Return what runs a kernel for arguments of these types: its native code, or else the Python function."""
+    global _llvm_failure
+    if MODE not in ("native", "python"):
+        raise UsageError(f"PRECEDE_KERNELS={MODE}: write native or python")
+    if MODE == "native" and _llvm_failure is None:
+        try:
+            return _load_or_compile(kernel, arguments, types)
+        except LLVMFailure as failure:
+            _llvm_failure = failure
+            _warn(f"LLVM does not work ({failure}), so kernels run as plain Python: the same results, but slower")
+    from .python_mode import make_python_entry
+
+    return make_python_entry(kernel)
 
 
-def _load_or_compile(kernel: Kernel, arguments: tuple[Any, ...], argument_types: ArgumentTypes) -> LoadedKernel:
-    """Load the native code of a kernel, compiling it first if necessary."""
-    name = build_symbol_name(kernel, argument_types)
-    code = find_native_code(kernel, name)
-    if code is None:
-        if not _compiled_here:
-            _announce_compilation()
-        _compiled_here.append(name)
-        with pause_time_limit("the compilation of a kernel"):
-            if CACHE is not None:
-                from .parallel_compiler import compile_ahead
-
-                compile_ahead(kernel, argument_types, CACHE, find_native_code, _compile_and_cache)
-            code = find_native_code(kernel, name) or _compile_and_cache(kernel, arguments, name)
-    return LoadedKernel(code)
-
-
-def _announce_compilation() -> None:
-    """Tell the user why this run is slower: on the command line, or else through `logging`."""
-    import logging
-
-    show = notify if notice_handlers else logging.getLogger("precede").warning
-    show(f"precede: {COMPILING_MESSAGE if CACHE is not None else NOT_CACHED_NOTE}")
+def _load_or_compile(kernel: Kernel, arguments: tuple[Any, ...], types: ArgumentTypes) -> Entry:
+    """Load the native code of a kernel, compiling it first if necessary. Raises LLVMFailure."""
+    start_llvm()
+    name = build_symbol_name(kernel, types)
+    return LoadedKernel(CACHE.load(name) or _compile_and_cache(kernel, arguments, name))
 
 
 def _compile_and_cache(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledKernel:
-    from . import compiler
+    with pause_time_limit("the compilation of a kernel"):
+        from . import compiler
 
-    compiled = compiler.compiled(kernel, arguments, name)
-    if CACHE is not None:
-        save_kernel(CACHE / f"{name}{SUFFIX}", compiled)
+        if not _compiled_here:
+            _announce_compilation()
+        _compiled_here.append(name)
+        compiled = compiler.compiled(kernel, arguments, name)
+        CACHE.save(compiled)
     return compiled
+
+
+def _announce_compilation() -> None:
+    """Say why this run is slower. A script gets the same output from its first run as from later ones, so the usual
+    case is announced only on a terminal."""
+    if not CACHE.is_writable:
+        _warn(NOT_CACHED_NOTE)
+    elif sys.stderr is not None and sys.stderr.isatty():
+        notify(f"precede: {COMPILING_MESSAGE}")
+
+
+def _warn(message: str) -> None:
+    """Show one line on the command line, or else through `logging`."""
+    import logging
+
+    show = notify if notice_handlers else logging.getLogger("precede").warning
+    show(f"precede: {message}")

@@ -1,4 +1,4 @@
-"""Stores, loads and calls the native code of kernels (compiled Python functions).
+"""Kernels as Python sees them, and the convention by which it calls their native code.
 
 A compiled kernel takes two pointers: to its arguments as 64-bit words, and to space for its results. An integer is
 passed as it is, a float as its bits, and a tuple as its items in order. An array is passed as the address of the NumPy
@@ -7,25 +7,18 @@ object, where the code finds the data and the shape (`DATA_OFFSET`).
 
 from __future__ import annotations
 
-import ctypes
-import hashlib
-import json
 import os
 import struct
 import threading
 from array import array
 from collections.abc import Callable
-from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import llvmlite.binding as llvm
 import numpy as np
 from numpy import ndarray
 from numpy.typing import NDArray
-
-from ..errors import EnvironmentProblem
 
 DATA_OFFSET = object.__basicsize__
 """The offset of the data pointer in a NumPy array object; the number of dimensions and the shape pointer follow.
@@ -47,8 +40,14 @@ First comes the nesting: class and length for each tuple, None for any other val
 and the dtype and dimensions of each array.
 """
 
-_ENTRY_TYPE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p)
+Entry = Callable[[tuple[Any, ...], "array[int]"], Any]
+"""Runs a kernel for one combination of argument types. It gets the arguments both as they are and as words."""
+
 _load_lock = threading.RLock()
+
+
+class LLVMFailure(Exception):
+    """LLVM is missing, or cannot compile or load code on this system."""
 
 
 class CompiledKernel(NamedTuple):
@@ -57,29 +56,6 @@ class CompiledKernel(NamedTuple):
     name: str
     results: list[str] | str
     code: bytes
-
-
-class LoadedKernel:
-    """The native code of one kernel for one combination of argument types, loaded and callable."""
-
-    def __init__(self, compiled: CompiledKernel) -> None:
-        """Load the code. Not thread-safe: the whole process shares one LLVM engine."""
-        self.compiled = compiled
-        self.was_run = False
-        engine = _llvm_engine()
-        engine.add_object_file(llvm.ObjectFileRef.from_data(compiled.code))
-        engine.finalize_object()
-        self._call = _ENTRY_TYPE(engine.get_function_address(compiled.name))
-
-    def __call__(self, words: array[int]) -> Any:
-        """Call the kernel with marshalled arguments; return None, a number, or a tuple of numbers."""
-        results = (ctypes.c_uint64 * MAX_RESULTS)()
-        self._call(words.buffer_info()[0], results)
-        self.was_run = True
-        types = self.compiled.results
-        if isinstance(types, str):
-            return _unmarshal_result(types, results[0])
-        return tuple(map(_unmarshal_result, types, results)) if types else None
 
 
 class Kernel:
@@ -91,11 +67,11 @@ class Kernel:
         self,
         function: Callable[..., Any],
         inlined: bool,
-        provide: Callable[[Kernel, tuple[Any, ...], ArgumentTypes], LoadedKernel],
+        provide: Callable[[Kernel, tuple[Any, ...], ArgumentTypes], Entry],
     ) -> None:
         """Wrap `function`. An `inlined` kernel is compiled into each kernel that calls it.
 
-        `provide` returns the native code, given the kernel, example arguments and their types.
+        `provide` returns the entry, given the kernel, example arguments and their types.
         """
         self.function = function
         self.inlined = inlined
@@ -103,8 +79,8 @@ class Kernel:
         """Whether a variable index may be negative. A module that sets `NEGATIVE_INDICES = False` gets faster code."""
         self.source = _read_source(function.__code__.co_filename)
         """The lines of the function's file, as they were when the function was defined."""
-        self.entries: dict[ArgumentTypes, LoadedKernel] = {}
-        """The native code that this process has loaded, by argument types."""
+        self.entries: dict[ArgumentTypes, Entry] = {}
+        """The entries that this process has loaded, by argument types."""
         self._provide = provide
 
     @property
@@ -115,13 +91,13 @@ class Kernel:
     def __call__(self, *arguments: Any) -> Any:
         """Run the native code. Raises TypeError for arguments of unsupported types."""
         types, words = marshal_arguments(arguments)
-        return (self.entries.get(types) or self._load(arguments, types))(words)
+        return (self.entries.get(types) or self._load(arguments, types))(arguments, words)
 
     def prepare(self, arguments: tuple[Any, ...]) -> None:
         """Load or compile the native code for arguments of these types, without calling it."""
         self._load(arguments, marshal_arguments(arguments)[0])
 
-    def _load(self, arguments: tuple[Any, ...], types: ArgumentTypes) -> LoadedKernel:
+    def _load(self, arguments: tuple[Any, ...], types: ArgumentTypes) -> Entry:
         with _load_lock:
             entry = self.entries.get(types) or self._provide(self, arguments, types)
             self.entries[types] = entry
@@ -197,71 +173,3 @@ def _flatten_tuple(values: tuple[Any, ...], types: list[Any], parts: list[Any]) 
         else:
             types.append(None)
             parts.append(value)
-
-
-def _unmarshal_result(kind: str, word: int) -> float:
-    if kind == "bool":
-        return bool(word)
-    if kind == "float64":
-        number: float = _float.unpack(_bits.pack(word))[0]
-        return number
-    return word - (1 << 64) if kind.startswith("int") and word >> 63 else word
-
-
-def save_kernel(file: Path, compiled: CompiledKernel) -> None:
-    """Write a compiled kernel to a file atomically; ignore I/O errors."""
-    content = json.dumps([compiled.name, compiled.results]).encode() + b"\n" + compiled.code
-    new = file.with_suffix(f".{os.getpid()}")
-    try:
-        new.write_bytes(hashlib.sha256(content).hexdigest().encode() + b"\n" + content)
-        new.replace(file)
-    except OSError:
-        with suppress(OSError):
-            new.unlink()
-
-
-def load_kernel(file: Path) -> CompiledKernel | None:
-    """Read a compiled kernel; None if the file is missing, damaged, or not named after its kernel."""
-    try:
-        digest, _, content = file.read_bytes().partition(b"\n")
-    except OSError:
-        return None
-    if hashlib.sha256(content).hexdigest().encode() != digest:
-        return None
-    head, _, code = content.partition(b"\n")
-    name, results = json.loads(head)
-    return CompiledKernel(name, results, code) if name == file.stem else None
-
-
-@cache
-def _llvm_engine() -> Any:
-    """Return the LLVM engine of this process. Raises EnvironmentProblem for an unexpected NumPy array layout."""
-    example = np.zeros((2, 3))
-    address, dimensions, lengths = (ctypes.c_int64 * 3).from_address(id(example) + DATA_OFFSET)
-    if address != example.ctypes.data or dimensions != 2 or tuple((ctypes.c_int64 * 2).from_address(lengths)) != (2, 3):
-        raise EnvironmentProblem("this NumPy does not keep arrays as the kernels expect: use CPython and NumPy 2")
-    return llvm.create_mcjit_compiler(llvm.parse_assembly(""), target_machine())
-
-
-@cache
-def target_machine() -> Any:
-    """Return the LLVM target machine for which native code is compiled."""
-    llvm.initialize_native_target()
-    llvm.initialize_native_asmprinter()
-    name, features = _target_cpu()
-    return llvm.Target.from_default_triple().create_target_machine(
-        cpu=name, features=features, opt=3, codemodel="jitdefault", jit=True
-    )
-
-
-def describe_target() -> str:
-    """Return a string that identifies the target processor; other processors may not run the code."""
-    return " ".join((llvm.get_default_triple(), *_target_cpu()))
-
-
-def _target_cpu() -> tuple[str, str]:
-    """Return the name and features of this processor, unless NUMBA_CPU_NAME overrides them."""
-    name = os.environ.get("NUMBA_CPU_NAME")
-    if name:
-        return name, os.environ.get("NUMBA_CPU_FEATURES", "")
-    return llvm.get_host_cpu_name(), llvm.get_host_cpu_features().flatten()

@@ -1,7 +1,7 @@
 """A digest of the sources of a kernel (a compiled Python function), which shows whether its cached code is current.
 
 The digest covers the text of the function and of all kernels that it calls, the constants that they use, the fields of
-their tuple arguments, and the compiler. It leaves out docstrings, comments and blank lines.
+their tuple arguments, the compiler, and the kind of system. It leaves out docstrings, comments and blank lines.
 """
 
 from __future__ import annotations
@@ -17,9 +17,10 @@ from typing import Any
 
 import numpy as np
 
+from .llvm_backend import describe_target
 from .runtime import DATA_OFFSET, ArgumentTypes, Kernel, KernelDispatch
 
-_COMPILER_FILES = ("compiler.py", "translator.py", "ir_builder.py")
+_COMPILER_FILES = ("compiler.py", "translator.py", "ir_builder.py", "llvm_backend.py")
 
 _TOP_LEVEL = ("@", "def ", "class ", "async ")
 """Prefixes of a line that starts a top-level function or class."""
@@ -50,7 +51,7 @@ def describe_type(kind: Any) -> Any:
 def _compiler_source() -> bytes:
     files = (tuple(Path(__file__).with_name(name).read_text("utf-8").splitlines()) for name in _COMPILER_FILES)
     lines = (line for file in files for line in strip_documentation(file) if line)
-    return hashlib.sha256("\n".join([str(DATA_OFFSET), *lines]).encode()).digest()
+    return hashlib.sha256("\n".join([describe_target(), str(DATA_OFFSET), *lines]).encode()).digest()
 
 
 @cache

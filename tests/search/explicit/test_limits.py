@@ -165,7 +165,7 @@ def test_results_do_not_depend_on_the_hash_seed() -> None:
 @pytest.mark.sweep
 def test_without_a_writable_cache_folder_the_result_is_the_same_and_says_so(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("not a folder")
-    result = run_program(PRECEDE_PREBUILT="0", NUMBA_CACHE_DIR=str(tmp_path / "file"))
+    result = run_program(PRECEDE_CACHE_DIR=str(tmp_path / "file"))
     assert len(result["notes"]) == 1 and "compiled kernels are not kept" in result["notes"][0]
     assert result["distinct_states"] == run_program()["distinct_states"]
 
@@ -223,11 +223,10 @@ def test_a_second_interrupt_names_the_aborted_activity() -> None:
             signal.raise_signal(signal.SIGINT)
 
 
-def test_kernel_compilation_pauses_the_time_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_kernel_compilation_pauses_the_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     def compiled_now(*_: Any) -> None:
         raise Aborted
 
-    monkeypatch.setattr("precede.checker.support.native.kernels.CACHE", tmp_path)
     monkeypatch.setattr("precede.checker.support.native.compiler.compiled", compiled_now)
     with pytest.raises(Aborted, match="the compilation of a kernel was broken off"):
         kernel(lambda number: number)(1)

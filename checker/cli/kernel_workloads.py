@@ -1,4 +1,4 @@
-"""Build workloads: small sample jobs that together call every kernel, so that the builder can precompile them."""
+"""Small sample jobs that together call every kernel. `precede warm-cache` runs them to fill the cache."""
 
 from __future__ import annotations
 
@@ -91,11 +91,15 @@ def format_sample_log() -> Iterator[str]:
 
 def run_command(line: str) -> None:
     """Run a precede command with its output captured. Raises RuntimeError if it ends without a result."""
-    from precede.checker import cli
+    from .audit import audit
+    from .check import check
+    from .study import study
 
+    name, *arguments = line.split()
+    command = {"audit": audit, "check": check, "study": study}[name]
     output = io.StringIO()
     with redirect_stdout(output), redirect_stderr(output):
-        code = cli.run(line.split())
+        code = command.main(arguments, prog_name=f"precede {name}", standalone_mode=False) or 0
     if code not in NORMAL_EXIT_CODES:
         raise RuntimeError(f"precede {line} ended with exit code {code}:\n{output.getvalue()}")
 
