@@ -2,11 +2,14 @@
 
 The search pauses while the `series` of *small searches* solves the problem with 1, 2, ... sends. Their sizes are
 extrapolated to the full bound, scaled by the measured speed, and rounded so that the report claims no false precision.
+All times here are processor time (`speed_meter`), so that other programs on the computer do not change an estimate.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from itertools import pairwise
+from math import ceil
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
@@ -17,17 +20,22 @@ from precede.checker.support.portable import free_memory, use_workers
 from precede.checker.support.progress import Progress, counted, format_bytes
 from .dispatch import Series, build_series, copy_program
 from .series import REPEAT_FACTOR, TIME_SHARE, extrapolate_count
+from .speed_meter import SpeedMeter
 
 __all__ = ["Forecast"]
 
 FIRST_DELAY = 5.0
-"""Seconds of searching before the first estimate. A shorter search pays nothing."""
+"""Seconds of measured searching before the first estimate. A shorter search pays nothing."""
 HUGE_BOUND_DELAY = 2.0
 """The same for a bound that `is_huge`."""
+MIN_INTERVALS = 3
+"""The speed is not judged from fewer intervals: work is counted when a batch ends, so a single one can mislead."""
 MIN_REPORTED_SECONDS = 15.0
-"""Estimates of fewer seconds are not reported."""
+"""Estimates of fewer seconds are not reported, nor is the lack of an estimate before this time."""
 MAX_PAUSE = 1.5
-"""The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
+"""The most seconds for a small search, unless `TIME_SHARE` of the time so far is more."""
+PAUSE_MARGIN = 2
+"""Small searches are broken off after this multiple of their allowance, since their own times are only estimates."""
 
 USER_CALL_FACTOR = 4
 """The slowdown of a call that is made twice and checked."""
@@ -37,11 +45,20 @@ CYCLES_TIME, CYCLES_BYTES = 1.7, 30
 """The time factor, and the bytes per transition, of a search for fair cycles. Fitted to the model cykas."""
 BASE_ERROR = 2.0
 """The factor by which an estimate may be off even if the counts are right."""
-ERROR_PER_SEND = (1.8, 1.4, 1.2, 1.1)
-"""The further factor for each extrapolated send, after one, two, three and more small searches."""
+MIN_SMALL_SEARCHES = 2
+"""One small search shows no growth: extrapolations from it were off by a factor of up to 6 for each send."""
+ERROR_PER_SEND = (1.8, 1.5, 1.2, 1.1)
+"""The further factor for each extrapolated send, after two, three, four and more small searches.
 
+These cover the worst errors in 18 series of searches, of nine models with both engines.
+"""
+MAX_ERROR = 7.0
+"""Sizes are extrapolated only as far as they are right within this factor. Beyond, the estimate is a lower bound."""
+MAX_MISS = 1.8
+"""Growth is irregular if the last small search differs by more than this factor from what the earlier ones predict."""
 
-NO_ESTIMATE = "no estimate of this search's time and memory, since no search with fewer sends was completed quickly"
+NO_ESTIMATE = "no estimate of this search's time and memory, since too few searches with fewer sends ended quickly"
+IRREGULAR_GROWTH = "no estimate of this search's time and memory, since its size grows irregularly with the sends"
 YEAR = 365 * 86_400
 TIME_UNITS = (("year", YEAR), ("day", 86_400), ("hour", 3600), ("minute", 60))
 SIZE_UNITS = (("PiB", 2**50), ("TiB", 2**40), ("GiB", 2**30))
@@ -75,15 +92,17 @@ COSTS = {"states": CostModel(35, 4), "reduced": CostModel(35, 4), "histories": C
 
 
 class Estimate(NamedTuple):
-    """Seconds and peak bytes of a whole search. Either may be off by the factor `error`.
+    """Processor seconds and peak bytes of a whole search. Either may be off by the factor `error`.
 
-    `known_sends` is the largest number of sends that was explored in full.
+    `known_sends` is the largest number of sends that was explored in full. If `is_lower_bound`, the search needs at
+    least this much: the error is already taken off.
     """
 
     seconds: float
     memory_bytes: float
     error: float
     known_sends: int
+    is_lower_bound: bool = False
 
 
 def extrapolate_size(sizes: Sequence[SearchSize], sends: int) -> SearchSize:
@@ -92,8 +111,28 @@ def extrapolate_size(sizes: Sequence[SearchSize], sends: int) -> SearchSize:
 
 
 def error_factor(known_sends: int, sends: int) -> float:
-    """Return the factor by which an estimate for `sends` sends may be off."""
-    return BASE_ERROR * ERROR_PER_SEND[min(known_sends, len(ERROR_PER_SEND)) - 1] ** min(sends - known_sends, 40)
+    """Return the factor by which an estimate for `sends` sends may be off, given `MIN_SMALL_SEARCHES` or more."""
+    per_send = ERROR_PER_SEND[min(known_sends - MIN_SMALL_SEARCHES, len(ERROR_PER_SEND) - 1)]
+    return BASE_ERROR * per_send ** (sends - known_sends)
+
+
+def count_supported_sends(known_sends: int, sends: int) -> int:
+    """Return the most sends, up to `sends`, to which sizes can be extrapolated within `MAX_ERROR`."""
+    supported = known_sends
+    while supported < sends and error_factor(known_sends, supported + 1) <= MAX_ERROR:
+        supported += 1
+    return supported
+
+
+def grows_regularly(sizes: Sequence[SearchSize], costs: CostModel) -> bool:
+    """Return whether each small search is larger than the one before, and the last is as the earlier ones predict."""
+    work = [costs.time_cost(size) for size in sizes]
+    if any(later <= earlier for earlier, later in pairwise(work)):
+        return False
+    if len(sizes) <= MIN_SMALL_SEARCHES:
+        return True
+    predicted = costs.time_cost(extrapolate_size(sizes[:-1], len(sizes)))
+    return 1 / MAX_MISS <= predicted / work[-1] <= MAX_MISS
 
 
 def measure_progress(progress: Progress, calls: ModelCalls) -> SearchSize:
@@ -103,15 +142,16 @@ def measure_progress(progress: Progress, calls: ModelCalls) -> SearchSize:
 
 def format_estimate(estimate: Estimate, problem: Problem, engine: str, available: int) -> list[str]:
     """Format the estimate, and a warning for each limit that the search may reach. `available` is in bytes."""
-    seconds, memory, error, known = estimate
+    seconds, memory, error, known, is_lower_bound = estimate
     source = f"extrapolated from {counted(known, 'send')}"
     if seconds > 100 * YEAR:
         advice = _suggest_smaller_search(problem, "")
         return [f"estimate: more than 100 years for the whole search ({source}); {advice}"]
-    lines = [
-        f"estimate: about {format_rough_time(seconds)} and {format_rough_size(memory)} for the whole search "
-        f"({source}; may be off by a factor of {_round_roughly(error + 0.49):,})"
-    ]
+    amounts = f"{format_rough_time(seconds)} of processor time and {format_rough_size(memory)} for the whole search"
+    if is_lower_bound:
+        lines = [f"estimate: at least {amounts}, and perhaps far more ({source})"]
+    else:
+        lines = [f"estimate: about {amounts} ({source}; may be off by a factor of {ceil(error)})"]
     limits = problem.limits or Limits()
     max_bytes, limit = available, f"{format_bytes(available)} are available"
     if limits.memory_bytes is not None and limits.memory_bytes < available:
@@ -121,7 +161,8 @@ def format_estimate(estimate: Estimate, problem: Problem, engine: str, available
         chance = "will probably not" if min(memory, number * unit) > max_bytes else "may not"
         lines.append(f"memory {chance} be enough, since {limit}; {_suggest_smaller_search(problem, engine)}")
     if limits.seconds is not None and seconds > limits.seconds:
-        lines.append(f"the time limit of {limits.seconds:g} s will probably stop the search before it is complete")
+        chance = "will probably" if seconds > limits.seconds * limits.worker_count else "may"  # workers share the time
+        lines.append(f"the time limit of {limits.seconds:g} s {chance} stop the search before it is complete")
     return lines
 
 
@@ -187,68 +228,97 @@ class Forecast:
         self._last: Progress | None = None
         self._lines: list[str] = []
         self._base_memory = self._available_memory = 0
-        self._start_time = self._earlier_pauses = self._next_estimate_time = 0.0
+        self._meter = SpeedMeter(0.0)
+        self._next_estimate_time = 0.0
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress, and make an estimate if one is due."""
-        if (
-            not progress.engine
-            or not progress.states
-            or self._problem.scenario is not None
-            or self._series.running_sends
-        ):
+        is_whole_bound = progress.engine and self._problem.scenario is None and not self._series.running_sends
+        if not is_whole_bound or not progress.states:
             return
         if self._last is None or self._last.engine != progress.engine:
             self._base_memory = progress.memory_bytes
             self._lines, self.reported = [], None
-            self._restart_clock(progress)
+            self._restart_meter(progress)
         elif progress.transitions < self._last.transitions:  # the engine starts again, with more detailed pasts
-            self._restart_clock(progress)
-        self._last = progress
-        seconds = progress.seconds - self._start_time
-        if seconds >= self._next_estimate_time:
-            paused = self._series.extension_seconds - self._earlier_pauses
-            self._report(self._estimate(progress, seconds - paused), progress)
-            self._next_estimate_time = seconds * REPEAT_FACTOR
+            self._restart_meter(progress)
+        self._last, meter = progress, self._meter
+        if not meter.is_due(progress.seconds):
+            return
+        done = measure_progress(progress, self._problem.calls)
+        meter.observe(progress.seconds, self._costs(progress.engine).time_cost(done), self._series.extension_seconds)
+        if meter.processor_time >= self._next_estimate_time and meter.intervals >= MIN_INTERVALS and meter.work > 0:
+            self._run_small_searches(progress.engine)
+            self._report(self._estimate(progress, done), progress)
+            self._next_estimate_time = meter.processor_time * REPEAT_FACTOR
 
-    def _restart_clock(self, progress: Progress) -> None:
-        self._start_time, self._earlier_pauses = progress.seconds, self._series.extension_seconds
+    def _restart_meter(self, progress: Progress) -> None:
+        self._meter = SpeedMeter(progress.seconds)
         self._next_estimate_time = HUGE_BOUND_DELAY if is_huge(self._problem.bounds) else FIRST_DELAY
 
-    def _estimate(self, progress: Progress, seconds: float) -> Estimate | None:
-        """Scale the `seconds` and the memory used so far to the extrapolated size; None without a small search."""
-        engine, series = progress.engine, self._series
-        costs, max_sends = COSTS[engine], series.max_sends
+    def _costs(self, engine: str) -> CostModel:
+        costs = COSTS[engine]
         if self._problem.calls.repeats_all_calls:
-            costs = costs._replace(steps_per_call=costs.steps_per_call * USER_CALL_FACTOR)
-        done = measure_progress(progress, self._problem.calls)
+            return costs._replace(steps_per_call=costs.steps_per_call * USER_CALL_FACTOR)
+        return costs
 
-        def list_sizes() -> list[SearchSize]:
-            return [measure_progress(s.peaks[engine], s.outcome.problem.calls) for s in series.list_finished(engine)]
+    def _list_sizes(self, engine: str) -> list[SearchSize]:
+        """Return the sizes of the finished small searches with 1, 2, ... sends."""
+        finished = self._series.list_finished(engine)
+        return [measure_progress(small.peaks[engine], small.outcome.problem.calls) for small in finished]
 
-        def seconds_for(sends: int) -> float:
-            return seconds * costs.time_cost(extrapolate_size(list_sizes(), sends)) / costs.time_cost(done)
+    def _predict_seconds(self, engine: str, sends: int) -> float:
+        size = extrapolate_size(self._list_sizes(engine), sends)
+        return self._meter.seconds_for(self._costs(engine).time_cost(size))
 
-        def is_worth(sends: int, left: float) -> bool:
-            return sends <= 2 or seconds_for(sends) <= min(left, TIME_SHARE * seconds_for(max_sends))
+    def _run_small_searches(self, engine: str) -> None:
+        """Run the small searches that are cheap enough. Their predicted processor time decides, not the clock."""
+        allowance, max_sends = max(MAX_PAUSE, TIME_SHARE * self._meter.processor_time), self._series.max_sends
+
+        def is_worth(sends: int, _: float) -> bool:
+            if sends <= MIN_SMALL_SEARCHES:
+                return True
+            seconds = self._predict_seconds(engine, sends)
+            is_needed = count_supported_sends(sends - 1, max_sends) < max_sends
+            is_minor = seconds <= TIME_SHARE * self._predict_seconds(engine, max_sends)
+            return seconds <= allowance and (is_needed or is_minor)
 
         with use_workers(1):  # the workers belong to the paused search
-            series.extend(max(MAX_PAUSE, TIME_SHARE * seconds), engine, is_worth)
-        if not (sizes := list_sizes()):
-            return None
-        growth = max(0, progress.memory_bytes - self._base_memory)
-        per_state = max(growth - BUFFER_BYTES, growth / 2) / costs.memory_cost(done)
-        total_size = extrapolate_size(sizes, max_sends)
-        memory = progress.memory_bytes + per_state * max(0.0, costs.memory_cost(total_size) - costs.memory_cost(done))
-        total = max(seconds, seconds_for(max_sends))
-        if engine == "states" and searches_cycles(self._problem):
-            total, memory = total * CYCLES_TIME, memory + total_size.steps * CYCLES_BYTES
-        return Estimate(total, memory, error_factor(len(sizes), max_sends), len(sizes))
+            self._series.extend(PAUSE_MARGIN * allowance * self._meter.slowdown, engine, is_worth)
 
-    def _report(self, estimate: Estimate | None, progress: Progress) -> None:
-        """Report the first estimate of a long search, and a later one if it differs much."""
-        if estimate is None:
-            lines = [NO_ESTIMATE]
+    def _estimate(self, progress: Progress, done: SearchSize) -> Estimate | str:
+        """Scale the time and memory used for `done` to the extrapolated size, or return why that cannot be done."""
+        engine, max_sends = progress.engine, self._series.max_sends
+        sizes, costs = self._list_sizes(engine), self._costs(engine)
+        if len(sizes) < MIN_SMALL_SEARCHES:
+            return NO_ESTIMATE
+        if not grows_regularly(sizes, costs):
+            return IRREGULAR_GROWTH
+        sends = count_supported_sends(len(sizes), max_sends)
+        total, error = extrapolate_size(sizes, sends), error_factor(len(sizes), sends)
+        is_lower_bound = sends < max_sends
+        if is_lower_bound:  # a search with more sends is no smaller
+            total = SearchSize(*(count / error for count in total))
+            if costs.time_cost(total) < costs.time_cost(done):
+                return NO_ESTIMATE
+        elif costs.time_cost(done) > costs.time_cost(total) * error / BASE_ERROR:  # the search has refuted the counts
+            return IRREGULAR_GROWTH
+        seconds = self._meter.seconds_for(max(costs.time_cost(total), costs.time_cost(done)))
+        growth = max(0, progress.memory_bytes - self._base_memory)
+        # Early in a search the buffers are only partly touched, so they are taken for half of the growth at most.
+        per_state = max(growth - BUFFER_BYTES, growth / 2) / costs.memory_cost(done)
+        memory = progress.memory_bytes + per_state * max(0.0, costs.memory_cost(total) - costs.memory_cost(done))
+        if engine == "states" and searches_cycles(self._problem):
+            seconds, memory = seconds * CYCLES_TIME, memory + total.steps * CYCLES_BYTES
+        return Estimate(seconds, memory, error, len(sizes), is_lower_bound)
+
+    def _report(self, estimate: Estimate | str, progress: Progress) -> None:
+        """Report the first estimate of a long search, a later one if it differs much, or why there is none."""
+        if isinstance(estimate, str):
+            is_bound_passed = self.reported is not None and self.reported.is_lower_bound  # which leaves it true
+            if self._meter.processor_time < MIN_REPORTED_SECONDS or is_bound_passed:
+                return
+            lines, self.reported = [estimate], None
         elif _differs_much(estimate, self.reported) if self.reported else estimate.seconds >= MIN_REPORTED_SECONDS:
             self._available_memory = self._available_memory or progress.memory_bytes + free_memory()
             lines = format_estimate(estimate, self._problem, progress.engine, self._available_memory)
@@ -263,4 +333,5 @@ class Forecast:
 
 def _differs_much(new: Estimate, old: Estimate) -> bool:
     ratios = new.seconds / old.seconds, new.memory_bytes / max(1, old.memory_bytes)
-    return not all(1 / BASE_ERROR < ratio < BASE_ERROR for ratio in ratios)
+    is_close = all(1 / BASE_ERROR < ratio < BASE_ERROR for ratio in ratios)
+    return not is_close or new.is_lower_bound != old.is_lower_bound

@@ -31,6 +31,11 @@ def paused_for() -> str | None:
     return _active_pauses[-1] if _active_pauses else None
 
 
+def paused_seconds() -> float:
+    """Return the seconds of all finished pauses."""
+    return _paused_seconds[0]
+
+
 def search_time() -> float:
     """Return `time.monotonic()` without the seconds of all finished pauses."""
     return time.monotonic() - _paused_seconds[0]

@@ -146,6 +146,18 @@ def current_memory(process: int | None = None) -> int:
         return 0
 
 
+def processor_seconds() -> float:
+    """Return the processor time of this process and all its descendants, such as workers and programs."""
+    import psutil
+
+    this, total = psutil.Process(), 0.0
+    for process in (this, *this.children(recursive=True)):
+        with suppress(psutil.Error):  # it has just ended
+            times = process.cpu_times()
+            total += times.user + times.system + times.children_user + times.children_system
+    return total
+
+
 def release_memory() -> None:
     """Return freed memory to the system, so that `current_memory` no longer counts it. Only glibc needs this."""
     import ctypes

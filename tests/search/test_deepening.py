@@ -22,7 +22,7 @@ from precede.checker import programs
 from precede.checker.cli import run
 from precede.checker.core import limits
 from precede.checker.core.limits import LimitMonitor
-from precede.checker.search import deepening, dispatch, estimate
+from precede.checker.search import deepening, dispatch, estimate, speed_meter
 from precede.checker.support import clock
 from precede.checker.support.errors import UsageError
 from precede.models.rst import RST
@@ -164,7 +164,8 @@ def test_a_check_that_ends_soon_makes_no_small_searches(searches):
 def test_engine_choice_estimate_and_completed_bound_share_their_searches(searches, capsys, monkeypatch):
     for module, values in (
         (dispatch, {"SMALL_PROBLEM_STATES": 1500, "SHORT_SEARCH_STATES": 1000}),
-        (estimate, {"FIRST_DELAY": 1e-9, "MAX_PAUSE": 600}),
+        (estimate, {"FIRST_DELAY": 1e-9, "MIN_INTERVALS": 1, "MAX_PAUSE": 600}),
+        (speed_meter, {"WARM_UP_SECONDS": 0, "SAMPLE_SECONDS": 0}),
         (deepening, {"FIRST_PAUSE": 0, "SECONDS_AFTER_STOP": 600}),
     ):
         for name, value in values.items():
