@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError, UsageError
 from precede.checker.support.formats import BENCH
-from precede.checker.support.portable import run_measured
 from precede.checker.support.progress import format_bytes
 from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.subprocesses import run_measured
 from precede.checker.support.version import VERSION
 
 if TYPE_CHECKING:

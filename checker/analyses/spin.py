@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 import shutil
-import subprocess
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.portable import Usage, free_memory, run_measured
+from precede.checker.support.portable import free_memory
+from precede.checker.support.subprocesses import Usage, run_measured
 from .benchmark import Measurement
 
 PROMELA_FOLDER = Path(__file__).with_name("promela")
@@ -95,9 +95,7 @@ def _parse_count(text: str, label: str) -> int:
 def _run_program(folder: Path, *command: str) -> tuple[str, Usage]:
     """Run a program in `folder`, and return its output and usage. Raises EnvironmentProblem if it fails."""
     with (folder / "output").open("w+", errors="backslashreplace") as output:
-        usage = run_measured(
-            command, cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
-        )
+        usage = run_measured(command, cwd=folder, stdout=output, stderr=output)
         output.seek(0)
         text = output.read()
     if usage.exit_code:

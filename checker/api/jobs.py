@@ -42,7 +42,7 @@ class SparkOptions:
 @contextmanager
 def library_call() -> Iterator[None]:
     """Pass the signals that stop a job on to the caller, and raise EnvironmentProblem in place of an OSError."""
-    from precede.checker.core.limits import forward_signals
+    from precede.checker.support.signals import forward_signals
 
     with forward_signals():
         try:

@@ -390,7 +390,7 @@ def check(
     KeyboardInterrupt and SIGTERM ends the process.
     """
     options = build_options(CheckOptions, locals())
-    from precede.checker.core.limits import forward_signals
+    from precede.checker.support.signals import forward_signals
 
     try:
         with forward_signals():

@@ -5,13 +5,11 @@ from __future__ import annotations
 import gc
 import os
 import re
-import signal
 import sys
 import warnings
 from collections.abc import Sequence
 from functools import cache
 from io import TextIOWrapper
-from types import FrameType
 
 import click
 from click.exceptions import NoArgsIsHelpError
@@ -19,14 +17,13 @@ from click.exceptions import NoArgsIsHelpError
 from precede.checker.support.errors import (
     USAGE,
     EnvironmentProblem,
-    Interrupted,
     ModelError,
     PrecedeError,
     Stop,
     UnknownReading,
 )
 from precede.checker.support.hooks import before_first_file, notice_handlers
-from precede.checker.support.portable import available_signals
+from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
 from .check import ALIASES, check
 from .help_pages import GroupedCommands, improve_help
@@ -153,9 +150,7 @@ Our objects live long and rarely form cycles; the defaults cost a fifth of a sho
 
 def main() -> None:
     """Run the console command `precede`. SIGTERM ends it as Ctrl-C does, so that no child process outlives it."""
-    for number in available_signals("SIGINT", "SIGTERM", "SIGHUP"):
-        if signal.getsignal(number) in (signal.SIG_DFL, signal.default_int_handler):
-            signal.signal(number, _interrupt)
+    raise_on_termination()
     before_first_file.append(fork_supervised)
     notice_handlers.append(_print_notice)
     for stream in (sys.stdout, sys.stderr):
@@ -172,10 +167,6 @@ def main() -> None:
 def _print_notice(notice: str) -> None:
     if sys.stderr is not None:
         print(notice, file=sys.stderr, flush=True)
-
-
-def _interrupt(number: int, frame: FrameType | None) -> None:
-    raise Interrupted
 
 
 def _fail(message: str, code: int) -> int:

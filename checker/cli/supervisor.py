@@ -5,7 +5,8 @@ So the command forks before it loads a user's file. The parent only waits and fo
 that the child reports through a pipe; a child that reports none did not finish.
 
 After Ctrl-C or the time limit, the parent pings the child. It kills a child that does not answer, because that child is
-stuck in native code, such as `max(itertools.repeat(0))`.
+stuck in native code, such as `max(itertools.repeat(0))`. As the last resort it must work when
+`support/signals.py` cannot, so it handles its own signals.
 """
 
 from __future__ import annotations
@@ -21,7 +22,8 @@ from typing import NoReturn
 import click
 
 from precede.checker.support.errors import ModelError
-from precede.checker.support.portable import available_signals, can_fork, die_with_parent
+from precede.checker.support.portable import can_fork, die_with_parent
+from precede.checker.support.signals import available_signals
 
 FORWARDED_SIGNALS = available_signals("SIGINT", "SIGTERM", "SIGHUP")
 CRASH_SIGNALS = available_signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")

@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-import signal
 import sys
-import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
+from contextlib import ExitStack
 from contextvars import ContextVar
 from dataclasses import dataclass
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from precede.checker.support.clock import paused_for, search_time
 from precede.checker.support.errors import Stop
 from precede.checker.support.hooks import notify
-from precede.checker.support.portable import available_signals, current_memory, is_alarm_set, set_alarm, worker_count
+from precede.checker.support.portable import current_memory, worker_count
 from precede.checker.support.progress import Progress
 from precede.checker.support.progress import counted as counted
+from precede.checker.support.signals import Deadline, deadline, on_interrupt
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
 from .loading.user_code import find_user_call_frame
 
@@ -49,33 +48,7 @@ GRACE_SECONDS = 2.0
 """Seconds after the time limit before a model call that does not return is aborted."""
 
 
-_pending_signals: list[list[int]] = []
-"""For each active `forward_signals`, innermost last: the signals that have stopped a search."""
 _innermost: ContextVar[LimitMonitor | None] = ContextVar("innermost monitor", default=None)
-
-
-@contextmanager
-def forward_signals() -> Iterator[None]:
-    """Treat signals as a library must: Ctrl-C or SIGTERM stops the search, and then reaches the caller's own handler.
-
-    The signal is raised again when the context ends, so child processes and temporary files are gone by then.
-    A signal that the caller ignores stays ignored.
-    """
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    _pending_signals.append([])
-    try:
-        yield
-    finally:
-        for number in dict.fromkeys(_pending_signals.pop()):
-            signal.raise_signal(number)
-
-
-def record_signal(number: int) -> None:
-    """Remember a signal that has stopped a search, so that `forward_signals` raises it again."""
-    if _pending_signals:
-        _pending_signals[-1].append(number)
 
 
 class Aborted(Stop):
@@ -104,73 +77,69 @@ class LimitMonitor:
         self._started = search_time()
         self.reason: Stopped | None = None
         self.finished = False
-        self._old_handlers: dict[int, Any] = {}
-        self._has_alarm = False
+        self._cleanup = ExitStack()
+        self._deadline: Deadline | None = None
+        """When to look for a model call that is stuck. A nested search leaves that to the enclosing one."""
         self._running_call: FrameType | None = None
         self._outer = _innermost.get() if limits.is_nested else None
         self._pool: ProcessPool | None = None
 
     def __enter__(self) -> LimitMonitor:
         self._enclosing = _innermost.get()
-        self._token = _innermost.set(self)
-        if threading.current_thread() is threading.main_thread() and not self.limits.is_nested:
-            for number in (signal.SIGINT, signal.SIGTERM):
-                if not _pending_signals or signal.getsignal(number) not in (signal.SIG_IGN, None):
-                    self._old_handlers[number] = signal.signal(number, self._on_interrupt)
-            for alarm in available_signals("SIGALRM"):
-                # An alarm of the caller, such as that of pytest-timeout, must ring.
-                if not _pending_signals or not is_alarm_set():
-                    self._old_handlers[alarm] = signal.signal(alarm, self._on_alarm)
-                    self._has_alarm = True
-            if self._has_alarm and self.limits.seconds is not None:
-                set_alarm(max(0.0, self._seconds_left()) + GRACE_SECONDS)
+        with ExitStack() as cleanup:
+            if not self.limits.is_nested:
+                cleanup.enter_context(on_interrupt(self._on_interrupt, even_if_ignored=True))
+            cleanup.callback(self._stop_pool)  # after the deadline has ended, and while Ctrl-C is still handled
+            if not self.limits.is_nested:
+                self._deadline = cleanup.enter_context(deadline(self._on_deadline))
+                if self.limits.seconds is not None:
+                    self._set_deadline(self._seconds_left())
+            cleanup.callback(_innermost.reset, _innermost.set(self))
+            self._cleanup = cleanup.pop_all()
         return self
 
     def __exit__(self, *raised: object) -> None:
-        _innermost.reset(self._token)
-        if self._has_alarm:
-            set_alarm(0)
-        try:
-            if self._pool:
-                self._pool.stop()
-        finally:
-            for number, handler in self._old_handlers.items():
-                signal.signal(number, handler)
+        self._cleanup.close()
 
     def replace_pool(self, pool: ProcessPool | None) -> None:
         """Stop the workers of this search and of the enclosing ones; `pool` takes their place until the end."""
         if self._enclosing:
             self._enclosing.replace_pool(None)
+        self._stop_pool()
+        self._pool = pool
+
+    def _stop_pool(self) -> None:
         if self._pool:
             self._pool.stop()
-        self._pool = pool
 
     def _memory(self) -> int:
         return current_memory() + (self._pool.memory() if self._pool else 0)
 
-    def _on_interrupt(self, number: int, frame: FrameType | None) -> None:
-        record_signal(number)
+    def _set_deadline(self, seconds_left: float) -> None:
+        if self._deadline:
+            self._deadline.set(max(0.0, seconds_left) + GRACE_SECONDS)
+
+    def _on_interrupt(self, frame: FrameType | None) -> None:
         if self.reason is not None:
             raise Aborted
         self.reason = INTERRUPTED
         self._running_call = find_user_call_frame(frame)
-        if self._has_alarm:
-            set_alarm(GRACE_SECONDS)
+        self._set_deadline(0.0)
         if sys.stderr is not None and sys.stderr.isatty():
             notify("\nstopping after the call that is running; Ctrl-C again aborts it")
 
-    def _on_alarm(self, number: int, frame: FrameType | None) -> None:
-        """Abort a model call that is stuck after a stop was requested; otherwise set the alarm again."""
+    def _on_deadline(self, frame: FrameType | None) -> None:
+        """Abort a model call that is stuck after a stop was requested; otherwise set the deadline again."""
         if self.finished:
             return
         previous_call, self._running_call = self._running_call, find_user_call_frame(frame)
+        # After Ctrl-C the search may take its time to end, as long as it is not one and the same call that runs.
         is_stuck = not is_interrupt(self.reason) or (previous_call is not None and previous_call is self._running_call)
         is_reporting = (_innermost.get() or self).finished  # a nested search is building its result
         if not paused_for() and self.is_interrupted() and is_stuck and not is_reporting:
             raise Aborted
         is_running = self.reason is None and not paused_for()
-        seconds_left = self._seconds_left() if self.limits.seconds and is_running else 0.0
-        set_alarm(max(0.0, seconds_left) + GRACE_SECONDS)
+        self._set_deadline(self._seconds_left() if self.limits.seconds and is_running else 0.0)
 
     def record(self, aborted: Aborted) -> None:
         """Add to the reason which activity was aborted."""

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import signal
-import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import FrameType
 
 from precede.checker.support.errors import Stop
-from precede.checker.support.portable import available_signals
+from precede.checker.support.signals import every_cpu_seconds
 from .limits import active_monitor
 from .loading.user_code import find_user_call_frame
 
@@ -29,17 +27,14 @@ def poll_stuck_calls(poll: Callable[[float], object]) -> Iterator[None]:
     """Call `poll(seconds)` regularly while one call of user code keeps running, with the processor time that it took.
 
     What `poll` raises ends the call and the block. It runs in a signal handler, so it must not print. An enclosing
-    block keeps polling. The timer counts processor time, because searches inside the block use the real-time alarm;
-    their `LimitMonitor` ends their own calls. Without such timers (Windows), outside the main thread, and if native
-    code such as a profiler handles the timer's signal, this does nothing.
+    block keeps polling. A search inside the block ends its own calls, with its `LimitMonitor`. On Windows and outside
+    the main thread, this does nothing.
     """
     running_call: FrameType | None = None
     seconds = 0.0
 
-    def on_timer(number: int, frame: FrameType | None) -> None:
+    def on_timer(frame: FrameType | None) -> None:
         nonlocal running_call, seconds
-        if callable(old_handler):
-            old_handler(number, frame)
         previous_call, running_call = running_call, find_user_call_frame(frame)
         seconds = seconds + POLL_SECONDS if running_call is not None and running_call is previous_call else 0.0
         if seconds and not active_monitor():
@@ -48,17 +43,8 @@ def poll_stuck_calls(poll: Callable[[float], object]) -> Iterator[None]:
             except Exception as error:
                 raise _PollFailed(error) from None
 
-    is_main_thread = threading.current_thread() is threading.main_thread()
-    if not is_main_thread or not available_signals("SIGVTALRM") or signal.getsignal(signal.SIGVTALRM) is None:
-        yield
-        return
-    old_handler = signal.getsignal(signal.SIGVTALRM)
-    signal.signal(signal.SIGVTALRM, on_timer)
-    old_timer = signal.setitimer(signal.ITIMER_VIRTUAL, POLL_SECONDS, POLL_SECONDS)
     try:
-        yield
+        with every_cpu_seconds(POLL_SECONDS, on_timer):
+            yield
     except _PollFailed as failure:
         raise failure.error from None
-    finally:
-        signal.setitimer(signal.ITIMER_VIRTUAL, *old_timer)
-        signal.signal(signal.SIGVTALRM, old_handler)

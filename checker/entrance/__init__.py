@@ -108,5 +108,14 @@ def _render_html(value: Any) -> str:
     return trace_html(value) if isinstance(value, Trace | TlaTrace) else result_html(value)
 
 
+def _let_signals_cancel_proofs() -> None:
+    """Connect the solver of the proofs, which cannot import the checker, to the checker's handling of signals."""
+    from precede.checker.support.signals import cancel_on_signal, defer_interrupts, deliver_interrupts
+    from precede.proofs.framework.cancellation import Cancellation, installed
+
+    installed.append(Cancellation(defer_interrupts, deliver_interrupts, cancel_on_signal))
+
+
 sys.meta_path.insert(0, AliasFinder())
 html_renderers.append(_render_html)
+_let_signals_cancel_proofs()  # after the finder, which must see all further imports

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 import signal
-import subprocess
 import time
 import weakref
 from collections.abc import Iterator, Sequence
@@ -14,6 +13,7 @@ from contextlib import suppress
 from precede.checker.core.external import excerpt
 from precede.checker.support import portable
 from precede.checker.support.errors import SpecificationError
+from precede.checker.support.subprocesses import PIPE, ManagedProcess, TimeoutExpired
 from .control import BULK_VARIABLE, CLOCK, MAX_REMARKS, NOTE, REMARK_PREFIX, WARNING, build_environment
 from .protocol import ProtocolViolation, require_short
 
@@ -43,7 +43,7 @@ class ChildProcess:
     """A running instance of the program. `lines` are its output lines that have not been consumed yet.
 
     Its clock and random numbers are controlled where that is possible, and `remarks` says how far (see `control`).
-    It is killed, with its descendants, by `close`, when this object is garbage-collected, or when Python exits.
+    It is killed, with its descendants, by `close`, when this object is garbage-collected, or when precede ends.
     """
 
     def __init__(
@@ -57,9 +57,7 @@ class ChildProcess:
         environment = build_environment(f"{os.fstat(its_input).st_ino} {os.fstat(its_output).st_ino}")
         environment[BULK_VARIABLE] = "on" if is_bulk else "off"
         try:
-            process = subprocess.Popen(
-                words, 0, None, its_input, its_output, subprocess.PIPE, env=environment, start_new_session=True
-            )
+            process = ManagedProcess(words, bufsize=0, stdin=its_input, stdout=its_output, stderr=PIPE, env=environment)
         except (OSError, ValueError) as error:
             _close_all(self._input, self._output)
             raise SpecificationError(
@@ -70,7 +68,7 @@ class ChildProcess:
             _close_all(its_input, its_output)
         assert process.stderr
         self._process, self._timeout = process, answer_limit
-        self.close = weakref.finalize(self, _kill, process, os.getpid(), self._input, self._output)
+        self.close = weakref.finalize(self, _kill, process, self._input, self._output)
         self._errors = process.stderr.fileno()
         self.remarks = set() if remarks is None else remarks
         self._has_read_clock = False
@@ -186,7 +184,7 @@ class ChildProcess:
         advice = "it must go on answering until its input ends"
         try:
             code = self._process.wait(self._timeout)
-        except subprocess.TimeoutExpired:
+        except TimeoutExpired:
             return ProgramExited("closed its standard output", advice)
         how = f"exit code {code}"
         with suppress(ValueError):
@@ -199,11 +197,9 @@ class ChildProcess:
         return ProgramExited(f"ended ({how})", advice)
 
 
-def _kill(process: subprocess.Popen[bytes], owner: int, *pipes: int) -> None:
-    if os.getpid() == owner:  # a forked copy of precede leaves the program to the original
-        with process:
-            portable.kill_process_group(process)
-        _close_all(*pipes)
+def _kill(process: ManagedProcess, *pipes: int) -> None:
+    process.close()
+    _close_all(*pipes)
 
 
 def _close_all(*descriptors: int) -> None:

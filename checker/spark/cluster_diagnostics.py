@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 import sys
 import warnings
 from collections.abc import Iterator
@@ -13,6 +12,7 @@ from threading import Event, Thread
 from typing import TYPE_CHECKING
 
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.subprocesses import TimeoutExpired, run_process
 from precede.checker.support.version import TOOL
 from .storage import SHARED_FOLDER_HINT
 
@@ -55,8 +55,8 @@ def choose_worker_python(master: str, configured: str | None) -> str:
 def _has_same_precede(python: str) -> bool:
     script = "import sys; from precede.checker.support.version import TOOL; print(TOOL, sys.version_info[:2])"
     try:
-        done = subprocess.run([python, "-c", script], stdin=subprocess.DEVNULL, capture_output=True, timeout=60)
-    except (OSError, subprocess.TimeoutExpired):
+        done = run_process([python, "-c", script], seconds=60)
+    except (OSError, TimeoutExpired):
         return False
     return f"{TOOL} {sys.version_info[:2]}".encode() in done.stdout
 

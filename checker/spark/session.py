@@ -10,8 +10,6 @@ import logging
 import os
 import re
 import shlex
-import signal
-import subprocess
 import sys
 import tempfile
 import threading
@@ -24,6 +22,8 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.java import find_java
+from precede.checker.support.signals import keep_interrupt_handlers
+from precede.checker.support.subprocesses import TimeoutExpired
 from .cluster_diagnostics import choose_worker_python
 from .storage import StoragePath
 
@@ -277,8 +277,7 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
     scratch = Path(_cleanup.enter_context(tempfile.TemporaryDirectory(prefix="precede-spark-")))
     config = {"spark.app.name": f"precede {job}"} | _default_settings(job, master, memory, scratch) | submitted
     config |= SQL_SETTINGS | settings | {"spark.master": master}
-    on_interrupt = signal.getsignal(signal.SIGINT)
-    with tempfile.TemporaryFile() as errors:
+    with keep_interrupt_handlers(), tempfile.TemporaryFile() as errors:  # PySpark's handler would outlive its session
         try:
             if not has_java:
                 _launch_java(config, errors.fileno())
@@ -289,9 +288,6 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
             lines = [line for line in stderr_lines if re.search(r"ERROR|Error|Exception", line)]
             why = (lines or str(error).splitlines() or [type(error).__name__])[0]
             raise EnvironmentProblem(f"Spark does not start with --master {master}: {why[:300]}") from None
-        finally:
-            if on_interrupt is not None and threading.current_thread() is threading.main_thread():
-                signal.signal(signal.SIGINT, on_interrupt)  # PySpark installs a handler that outlives its session
     _cleanup.callback(_stop_session, session)
     return session
 
@@ -332,7 +328,7 @@ def _stop_java(gateway: Any) -> None:
         gateway.proc.stdin.close()
     try:
         gateway.proc.wait(timeout=20)
-    except subprocess.TimeoutExpired:
+    except TimeoutExpired:
         gateway.proc.kill()
         gateway.proc.wait()
     SparkSession._instantiatedSession = SparkSession._activeSession = None

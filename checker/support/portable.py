@@ -1,4 +1,4 @@
-"""Operating-system services (processes, memory, signals, pipes), with fallbacks for macOS and Windows."""
+"""Operating-system services (processors, memory, locks, pipes), with fallbacks for macOS and Windows."""
 
 from __future__ import annotations
 
@@ -6,16 +6,14 @@ import mmap
 import os
 import select
 import signal
-import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
-from typing import Any, NamedTuple
 
 
 def cpu_count() -> int:
@@ -83,24 +81,6 @@ def hold_while_forking(lock: threading.RLock) -> None:
         os.register_at_fork(before=lock.acquire, after_in_parent=lock.release, after_in_child=lock.release)
 
 
-def available_signals(*names: str) -> tuple[signal.Signals, ...]:
-    """Return those of the named signals, such as "SIGHUP", that this system has."""
-    return tuple(getattr(signal, name) for name in names if hasattr(signal, name))
-
-
-def set_alarm(seconds: float) -> float:
-    """Schedule SIGALRM after `seconds` (0 cancels it), and return the seconds left of the previous alarm.
-
-    On a system without alarms this does nothing, so a time limit takes effect only between two model calls.
-    """
-    return signal.setitimer(signal.ITIMER_REAL, seconds)[0] if hasattr(signal, "setitimer") else 0.0
-
-
-def is_alarm_set() -> bool:
-    """Return whether a SIGALRM is scheduled."""
-    return hasattr(signal, "getitimer") and signal.getitimer(signal.ITIMER_REAL)[0] > 0
-
-
 def limit_memory(max_bytes: int) -> None:
     """Limit the address space of this process, if the system allows it."""
     with suppress(ImportError, ValueError, OSError):
@@ -131,7 +111,7 @@ def peak_memory() -> int:
 
             return int(psutil.Process().memory_info().peak_wset)
         return current_memory()
-    return _max_rss_to_bytes(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
+    return max_rss_to_bytes(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
 
 
 def current_memory(process: int | None = None) -> int:
@@ -174,7 +154,10 @@ def own_memory(process: int) -> int:
 
 
 def die_with_parent(parent: int) -> None:
-    """End this process when its parent, which has the id `parent`, is killed."""
+    """End this process when its parent, which has the id `parent`, is killed.
+
+    On Linux it also ends with the parent's thread that started it, so that thread must outlive it.
+    """
     import ctypes
 
     set_parent_death_signal = 1
@@ -204,52 +187,9 @@ def free_memory(cgroup: Path = Path("/sys/fs/cgroup")) -> int:
     return max(0, free)
 
 
-class Usage(NamedTuple):
-    """How a child process ended, its wall-clock seconds and its largest resident size in bytes."""
-
-    exit_code: int
-    seconds: float
-    peak_memory_bytes: int
-
-
-def run_measured(command: Sequence[str], **options: Any) -> Usage:
-    """Run a command with the `options` of Popen, and measure it. It is killed if the wait is interrupted."""
-    started = time.perf_counter()
-    child = subprocess.Popen(command, **options)
-    try:
-        peak = wait_measuring_memory(child)
-    except BaseException:
-        (kill_process_group if options.get("start_new_session") else subprocess.Popen.kill)(child)
-        child.wait()
-        raise
-    return Usage(child.returncode, time.perf_counter() - started, peak)
-
-
-def wait_measuring_memory(child: subprocess.Popen[Any]) -> int:
-    """Wait until a child ends, and return its largest resident size in bytes; without `wait4` it is sampled."""
-    if hasattr(os, "wait4"):
-        _, status, usage = os.wait4(child.pid, 0)
-        child.returncode = os.waitstatus_to_exitcode(status)
-        return _max_rss_to_bytes(usage.ru_maxrss)
-    peak = 0
-    while child.returncode is None:
-        peak = max(peak, current_memory(child.pid))
-        with suppress(subprocess.TimeoutExpired):
-            child.wait(0.02)
-    return peak
-
-
-def _max_rss_to_bytes(max_rss: int) -> int:
+def max_rss_to_bytes(max_rss: int) -> int:
+    """Convert `ru_maxrss`, which macOS gives in bytes and other systems in KiB."""
     return max_rss if sys.platform == "darwin" else max_rss * 1024
-
-
-def kill_process_group(child: subprocess.Popen[Any]) -> None:
-    """Kill a child that is a session leader, with its descendants; without process groups, only the child."""
-    with suppress(ProcessLookupError, PermissionError):
-        if hasattr(os, "killpg"):
-            os.killpg(child.pid, signal.SIGKILL)
-        else:
-            child.kill()
 
 
 def lock_file(descriptor: int) -> None:

@@ -10,7 +10,6 @@ import gc
 import os
 import pickle
 import signal
-import subprocess
 import sys
 import threading
 import time
@@ -19,9 +18,11 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from tempfile import TemporaryFile
-from typing import IO, Any, NoReturn
+from typing import IO, NoReturn
 
-from .portable import available_signals, die_with_parent, own_memory
+from .portable import die_with_parent, own_memory
+from .signals import block_signals
+from .subprocesses import DEVNULL, PIPE, ManagedProcess
 
 Handler = Callable[[bytes], bytes]
 """Answers one request in a worker."""
@@ -33,6 +34,8 @@ GARBAGE_BLOCKS = 500_000
 """A worker looks for cyclic garbage when it has allocated this many more objects."""
 MEMORY_INTERVAL = 0.2
 """The least number of seconds between two measurements of the workers' memory."""
+SHUTDOWN_SECONDS = 5.0
+"""The time that a worker with a long task gets to clean up, for example to remove the files of TLC."""
 
 _BOOTSTRAP = (
     "import pickle, sys; sys.path[:] = pickle.load(sys.stdin.buffer); "
@@ -45,6 +48,10 @@ class Task:
     """A request. When it is `done`, `reply` is empty if the worker has died or the pool was stopped."""
 
     request: bytes
+    group: str | None = None
+    """The tasks of one group go to the same worker, so that they can share its caches."""
+    started_at: float | None = None
+    """The `time.monotonic()` at which a worker got the request."""
     reply: bytes = b""
     done: threading.Event = field(default_factory=threading.Event)
 
@@ -52,8 +59,10 @@ class Task:
 class _Worker:
     """The main process's handle on a worker. `child` is None for a forked one."""
 
-    def __init__(self, pid: int, writer: IO[bytes], reader: IO[bytes], child: subprocess.Popen[bytes] | None) -> None:
+    def __init__(self, pid: int, writer: IO[bytes], reader: IO[bytes], child: ManagedProcess | None) -> None:
         self.pid, self.writer, self.reader, self.child = pid, writer, reader, child
+        self.task: Task | None = None
+        """The task that it has got last."""
         if sys.platform == "linux":
             import fcntl
 
@@ -68,22 +77,36 @@ class _Worker:
         except (OSError, MemoryError):
             return b""
 
-    def kill(self) -> None:
+    def ask_to_stop(self) -> None:
         with suppress(OSError):
-            self.child.kill() if self.child else os.kill(self.pid, signal.SIGKILL)
+            os.kill(self.pid, signal.SIGTERM)
+
+    def kill(self) -> None:
+        if self.child:
+            self.child.stop()
+        else:
+            with suppress(OSError):
+                os.kill(self.pid, signal.SIGKILL)
 
     def release(self) -> None:
-        with suppress(OSError):
-            self.child.wait() if self.child else os.waitpid(self.pid, 0)
+        if not self.child:
+            with suppress(OSError):
+                os.waitpid(self.pid, 0)
         for pipe in (self.writer, self.reader):
             with suppress(OSError):  # closing flushes unsent data
                 pipe.close()
 
 
 class ProcessPool:
-    """Workers and their queue of tasks. Start them with `fork` or `spawn`, and end them with `stop`."""
+    """Workers and their queue of tasks. Start them with `fork` or `spawn`, and end them with `stop`.
 
-    def __init__(self) -> None:
+    By default the workers are tuned for many short tasks (see `_tune_for_short_tasks`). With `has_long_tasks`, which is
+    for forked workers, each task is a whole job: all workers work at all times, they print and collect garbage as
+    usual, and `stop` lets them clean up.
+    """
+
+    def __init__(self, has_long_tasks: bool = False) -> None:
+        self._has_long_tasks = has_long_tasks
         self.is_stopped = False
         self.is_ready = False
         """Whether a worker has started and takes tasks."""
@@ -92,6 +115,8 @@ class ProcessPool:
         self._workers: list[_Worker] = []
         self._threads: list[threading.Thread] = []
         self._queue: deque[Task] = deque()
+        self._group_owners: dict[str, _Worker] = {}
+        self._dead_workers = 0
         self._lock = threading.Lock()
         self._has_tasks, self._main_waits = threading.Condition(self._lock), threading.Condition(self._lock)
         self._is_waiting = False
@@ -99,19 +124,17 @@ class ProcessPool:
 
     def fork(self, count: int, prepare: Callable[[], Handler]) -> None:
         """Fork `count` workers, each of which calls `prepare`. This process must have no other thread."""
-        parent = os.getpid()
-        mask = signal.pthread_sigmask(signal.SIG_BLOCK, available_signals("SIGINT", "SIGTERM", "SIGALRM"))
         try:
-            for _ in range(count):
-                self._fork_one(parent, prepare, mask)
-            self._start_threads(b"")
+            with block_signals() as reset_signals:
+                for _ in range(count):
+                    self._fork_one(prepare, reset_signals)
+                self._start_threads(b"")
             self.is_ready = True
         except (OSError, RuntimeError):
             self.has_failed = True
-        finally:
-            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
-    def _fork_one(self, parent: int, prepare: Callable[[], Handler], mask: set[Any]) -> None:
+    def _fork_one(self, prepare: Callable[[], Handler], reset_signals: Callable[[], None]) -> None:
+        parent = os.getpid()
         pipes: list[int] = []
         try:
             pipes += os.pipe()
@@ -127,10 +150,10 @@ class ProcessPool:
                 for pipe in (writer, reader, *(end.fileno() for w in self._workers for end in (w.writer, w.reader))):
                     os.close(pipe)
                 die_with_parent(parent)
-                signal.signal(signal.SIGINT, signal.SIG_IGN)  # the main process ends its workers
-                signal.signal(signal.SIGTERM, signal.SIG_DFL)
-                signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-                _serve(requests, replies, lambda *_: prepare())
+                if self._has_long_tasks:
+                    os.setsid()  # a search would handle the terminal's Ctrl-C, and the worker would take the next task
+                reset_signals()
+                _serve(os.fdopen(requests, "rb"), replies, lambda *_: prepare(), self._has_long_tasks)
             finally:
                 os._exit(0)
         os.close(requests)
@@ -142,18 +165,15 @@ class ProcessPool:
 
         They import the module of `prepare` and never the main script. They all hash strings alike.
         """
-        options: dict[str, Any] = {"process_group": 0}  # a terminal's Ctrl-C must not reach them
-        if sys.platform == "win32":
-            options = {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
         seed = os.environ.get("PYTHONHASHSEED", "")
         variables = os.environ | {"PYTHONHASHSEED": seed if seed.isdigit() else "1", "OPENBLAS_NUM_THREADS": "1"}
-        command = [sys.executable, "-P", *["-O"] * sys.flags.optimize, "-c", _BOOTSTRAP]
-        pipe, nowhere = subprocess.PIPE, subprocess.DEVNULL
+        optimisation = [f"-{'O' * sys.flags.optimize}"] if sys.flags.optimize else []
+        command = [sys.executable, "-P", *optimisation, "-c", _BOOTSTRAP]
         try:
             if getattr(sys, "frozen", False) or not sys.executable:  # it would be the user's application
                 raise OSError("there is no interpreter to start")
             for _ in range(count):
-                child = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=nowhere, env=variables, **options)
+                child = ManagedProcess(command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, env=variables)
                 assert child.stdin and child.stdout
                 self._workers.append(_Worker(child.pid, child.stdin, child.stdout, child))
                 pickle.dump([*map(str, sys.path)], child.stdin)
@@ -173,23 +193,60 @@ class ProcessPool:
         if setup and not worker.exchange(setup):
             self.has_failed = True
             return
-        is_last = worker is self._workers[-1]
-        self.is_ready |= not is_last
-        while True:
-            with self._lock:
-                while not self.is_stopped and not (self._queue and (self._is_waiting or not is_last)):
-                    (self._main_waits if is_last else self._has_tasks).wait()
-                if self.is_stopped:
-                    return
-                task = self._queue.popleft()
+        is_reserve = worker is self._workers[-1] and not self._has_long_tasks
+        if not is_reserve:
+            self.is_ready = True
+        while task := self._wait_for_task(worker, is_reserve):
             task.reply = worker.exchange(task.request)
             task.done.set()
+            if not task.reply:
+                self._retire(worker)
+                return
 
-    def submit(self, tasks: Sequence[Task], is_urgent: bool) -> None:
+    def _wait_for_task(self, worker: _Worker, is_reserve: bool) -> Task | None:
+        """Take the next task of a worker from the queue; return None when the pool has stopped.
+
+        The *reserve* is the worker that uses the main thread's processor, and so works only while that thread waits.
+        """
+        with self._lock:
+            while not self.is_stopped:
+                may_work = self._is_waiting or not is_reserve
+                if may_work and (task := self._take_task(worker)):
+                    return task
+                (self._main_waits if is_reserve else self._has_tasks).wait()
+        return None
+
+    def _take_task(self, worker: _Worker) -> Task | None:
+        for task in self._queue:
+            if task.group is None or self._group_owners.setdefault(task.group, worker) is worker:
+                self._queue.remove(task)
+                worker.task, task.started_at = task, time.monotonic()
+                return task
+        return None
+
+    def _retire(self, worker: _Worker) -> None:
+        """Leave the groups of a worker that has died to the others. If it was the last one, give up all tasks."""
+        with self._lock:
+            self._dead_workers += 1
+            self._group_owners = {group: owner for group, owner in self._group_owners.items() if owner is not worker}
+            if self._dead_workers >= len(self._workers):
+                self._give_up_tasks()
+            self._has_tasks.notify_all()
+
+    def _give_up_tasks(self) -> None:
+        while self._queue:
+            self._queue.pop().done.set()
+
+    def submit(self, tasks: Sequence[Task], is_urgent: bool = False) -> None:
         """Queue tasks. Urgent ones come before all that are waiting."""
         with self._lock:
-            self._queue.extendleft(reversed(tasks)) if is_urgent else self._queue.extend(tasks)
-            self._has_tasks.notify(len(tasks))
+            if is_urgent:
+                self._queue.extendleft(reversed(tasks))
+            else:
+                self._queue.extend(tasks)
+            if self.has_failed or self._dead_workers >= len(self._workers):
+                self._give_up_tasks()
+            self._has_tasks.notify_all()
 
     def wait(self, task: Task, seconds: float) -> bool:
         """Lend this thread's processor to the pool until `task` is done; return False after `seconds`."""
@@ -207,6 +264,7 @@ class ProcessPool:
         """Return the bytes of memory that the workers use, as measured a moment ago."""
         if (started := time.monotonic()) >= self._measured_at:
             self._memory = sum(own_memory(worker.pid) for worker in self._workers)
+            # Reading the sizes of large workers is slow: spend at most a fiftieth of the time on it.
             self._measured_at = started + max(MEMORY_INTERVAL, 50 * (time.monotonic() - started))
         return self._memory
 
@@ -216,16 +274,26 @@ class ProcessPool:
             self.is_stopped = True
             self._has_tasks.notify_all()
             self._main_waits.notify_all()
-            for task in self._queue:
-                task.done.set()
-            self._queue.clear()
-        for worker in self._workers:
-            worker.kill()
+            self._give_up_tasks()
+        try:
+            if self._has_long_tasks:
+                self._let_workers_clean_up()
+        finally:
+            for worker in self._workers:
+                worker.kill()
         while self._threads:
             self._threads.pop().join(5)  # a process that the model has started may keep a pipe open
         while self._workers:
             self._workers.pop().release()
         self._memory = 0
+
+    def _let_workers_clean_up(self) -> None:
+        for worker in self._workers:
+            worker.ask_to_stop()
+        give_up_at = time.monotonic() + SHUTDOWN_SECONDS
+        for worker in self._workers:
+            if worker.task:
+                worker.task.done.wait(max(0.0, give_up_at - time.monotonic()))
 
 
 def _write_message(pipe: IO[bytes], message: bytes) -> None:
@@ -249,31 +317,47 @@ def _run_spawned() -> NoReturn:
         _write_message(writer, b"ready")
         return handler
 
-    _serve(sys.stdin.buffer, os.dup(1), prepare)
+    _serve(sys.stdin.buffer, os.dup(1), prepare, has_long_tasks=False)
 
 
-def _serve(requests: int | IO[bytes], replies: int, prepare: Callable[[IO[bytes], IO[bytes]], Handler]) -> NoReturn:
+def _serve(
+    reader: IO[bytes], replies: int, prepare: Callable[[IO[bytes], IO[bytes]], Handler], has_long_tasks: bool
+) -> NoReturn:
     """Answer requests until the pipe is closed. The process ends silently on any error."""
     try:
-        streams = sys.stdin, sys.stdout, sys.stderr  # kept: closing them would flush the main process's output again
-        reader = os.fdopen(requests, "rb") if isinstance(requests, int) else requests
-        with os.fdopen(replies, "wb") as writer, TemporaryFile("w", errors="replace") as output:
-            os.dup2(output.fileno(), 1)
-            os.dup2(output.fileno(), 2)
-            sys.stdin, sys.stdout, sys.stderr = None, output, output
-            handler = prepare(reader, writer)
-            gc.freeze()  # a collection would copy all pages of a forked process
-            gc.disable()  # it would traverse the caches again and again; cycles are rare
-            collect_at = sys.getallocatedblocks() + GARBAGE_BLOCKS
-            output.flush()
-            printed = os.fstat(1).st_size
-            while request := _read_message(reader):
-                reply = handler(request)
-                output.flush()
-                _write_message(writer, PRINTED if os.fstat(1).st_size > printed else reply)
-                if sys.getallocatedblocks() > collect_at:
-                    gc.collect()
-                    collect_at = sys.getallocatedblocks() + GARBAGE_BLOCKS
-        del streams
+        writer = os.fdopen(replies, "wb")
+        handler = prepare(reader, writer) if has_long_tasks else _tune_for_short_tasks(lambda: prepare(reader, writer))
+        while request := _read_message(reader):
+            _write_message(writer, handler(request))
     finally:
         os._exit(0)
+
+
+_replaced_streams: list[object] = []
+"""A worker's original streams. If they were freed, they would flush the main process's output a second time."""
+
+
+def _tune_for_short_tasks(prepare: Callable[[], Handler]) -> Handler:
+    """Return the handler of `prepare`, which replies PRINTED instead of printing, and collects garbage only rarely."""
+    output = TemporaryFile("w", errors="replace")  # noqa: SIM115 (it lasts as long as the process)
+    os.dup2(output.fileno(), 1)
+    os.dup2(output.fileno(), 2)
+    _replaced_streams.extend((sys.stdin, sys.stdout, sys.stderr))
+    sys.stdin, sys.stdout, sys.stderr = None, output, output
+    handler = prepare()
+    gc.freeze()  # a collection would copy all pages of a forked process
+    gc.disable()  # it would traverse the caches again and again; cycles are rare
+    collect_at = sys.getallocatedblocks() + GARBAGE_BLOCKS
+    output.flush()
+    printed_at_start = os.fstat(1).st_size
+
+    def answer(request: bytes) -> bytes:
+        nonlocal collect_at
+        reply = handler(request)
+        if sys.getallocatedblocks() > collect_at:
+            gc.collect()
+            collect_at = sys.getallocatedblocks() + GARBAGE_BLOCKS
+        output.flush()
+        return PRINTED if os.fstat(1).st_size > printed_at_start else reply
+
+    return answer

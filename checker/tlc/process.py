@@ -1,26 +1,24 @@
 """Runs TLC as a child process, reads its output, and diagnoses why it ended without a verdict.
 
-The process is killed at the time limit, on Ctrl-C and on SIGTERM, so that Java never outlives precede.
+Java is killed at the time limit, on Ctrl-C and on SIGTERM, and it ends with precede (`support/subprocesses.py`).
 """
 
 from __future__ import annotations
 
-import signal
-import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
 from typing import NoReturn
 
-from precede.checker.core.limits import record_signal
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, ModelError, SpecificationError
-from precede.checker.support.portable import current_memory, kill_process_group
+from precede.checker.support.portable import current_memory
 from precede.checker.support.progress import Progress
+from precede.checker.support.signals import on_interrupt
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, time_is_up
+from precede.checker.support.subprocesses import PIPE, ManagedProcess
 from .output import TlcOutput
 
 OnProgress = Callable[[Progress], None]
@@ -56,7 +54,7 @@ class TlcProcess:
 
     def run(self, command: list[str], folder: Path) -> None:
         """Run `command` in `folder`, which also receives a file with its standard error."""
-        with _sigterm_as_interrupt(), (folder / "stderr.txt").open("w+", errors="replace") as errors:
+        with on_interrupt(_raise_keyboard_interrupt), (folder / "stderr.txt").open("w+", errors="replace") as errors:
             code = self._spawn_and_wait(command, folder, errors.fileno())
             errors.seek(0)
             self.exit_status = ExitStatus(code, errors.read())
@@ -76,30 +74,30 @@ class TlcProcess:
         return output.simulates or (output.finished and output.distinct is not None and output.queue == 0)
 
     def _spawn_and_wait(self, command: list[str], folder: Path, errors: int) -> int:
-        process = subprocess.Popen(
-            command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors,
-            encoding="utf-8", errors="replace", start_new_session=True,
-        )  # fmt: skip
-        reader = threading.Thread(target=self._read_output, args=(process.stdout,), daemon=True)
-        try:
+        with ManagedProcess(
+            command, cwd=folder, stdout=PIPE, stderr=errors, encoding="utf-8", errors="replace"
+        ) as process:
+            reader = threading.Thread(target=self._read_output, args=(process.stdout,), daemon=True)
             reader.start()
-            while (reader.is_alive() or process.poll() is None) and not self.stopped:
-                if reader.is_alive():
-                    reader.join(POLL_SECONDS)
-                else:  # its output has ended, but the process has not
-                    time.sleep(POLL_SECONDS / 10)
-                self._report_progress(process.pid)
-                if self.time_limit is not None and time.monotonic() - self.started > self.time_limit:
-                    self.stopped = time_is_up(self.time_limit)
-        except KeyboardInterrupt:
-            self.stopped = INTERRUPTED
-        finally:
-            kill_process_group(process)  # `java` may be a script that starts Java
-            process.wait()
-            reader.join()
-            assert process.stdout is not None
-            process.stdout.close()
+            try:
+                self._wait(process, reader)
+            except KeyboardInterrupt:
+                self.stopped = INTERRUPTED
+            finally:
+                process.stop()
+                reader.join()
         return process.returncode
+
+    def _wait(self, process: ManagedProcess, reader: threading.Thread) -> None:
+        """Report progress until the process and its output have ended, or the time limit is reached."""
+        while (reader.is_alive() or process.poll() is None) and not self.stopped:
+            if reader.is_alive():
+                reader.join(POLL_SECONDS)
+            else:  # its output has ended, but the process has not
+                time.sleep(POLL_SECONDS / 10)
+            self._report_progress(process.pid)
+            if self.time_limit is not None and time.monotonic() - self.started > self.time_limit:
+                self.stopped = time_is_up(self.time_limit)
 
     def _read_output(self, lines: Iterable[str]) -> None:
         for line in lines:
@@ -122,24 +120,8 @@ class TlcProcess:
             ))  # fmt: skip
 
 
-@contextmanager
-def _sigterm_as_interrupt() -> Iterator[None]:
-    """Treat SIGTERM like Ctrl-C in this context, so that Java does not outlive this process."""
-
-    def interrupt(number: int, frame: FrameType | None) -> None:
-        record_signal(number)
-        raise KeyboardInterrupt
-
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    handled = [n for n in (signal.SIGINT, signal.SIGTERM) if signal.getsignal(n) not in (signal.SIG_IGN, None)]
-    before = {number: signal.signal(number, interrupt) for number in handled}
-    try:
-        yield
-    finally:
-        for number, handler in before.items():
-            signal.signal(number, handler)
+def _raise_keyboard_interrupt(frame: FrameType | None) -> None:
+    raise KeyboardInterrupt
 
 
 PARSE_ERROR, CONFIGURATION_ERROR, FALSE_ASSUMPTION = 150, 151, 10

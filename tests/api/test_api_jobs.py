@@ -20,8 +20,8 @@ import pytest
 from precede import audit, explore, query, read_trace, simulate, tlc
 from precede.checker.api.tlc_check import TlcOptions, run_cross_check
 from precede.checker.cli import cli, run
-from precede.checker.core.limits import forward_signals
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, UsageError
+from precede.checker.support.signals import forward_signals
 from precede.models import Model, Packet, Step
 from precede.models.catalog import CATALOG
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 import sys
 import tempfile
 import time
@@ -18,6 +17,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.portable import limit_memory
+from precede.checker.support.subprocesses import TimeoutExpired, run_process
 from .encodings import ANSI_COLOUR, read_whole_text
 
 MAX_MEMORY = 4 * 2**30
@@ -37,25 +37,19 @@ def run_regex(path: Path, expression: str, delimiter: str | None, seconds: float
     """Yield the matches after the first `skip` lines of a log. Raises EnvironmentProblem if the log is unreadable, and
     UsageError if matching takes longer than `seconds`."""
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
-        child = subprocess.Popen(
-            [sys.executable, "-P", "-c", f"from {__name__} import child; child()"],
-            stdin=subprocess.PIPE, stdout=output, stderr=errors,
-        )  # fmt: skip
+        command = [sys.executable, "-P", "-c", f"from {__name__} import child; child()"]
         request = json.dumps({"path": str(path), "expression": expression, "delimiter": delimiter, "skip": skip})
         try:
-            child.communicate(request.encode(), timeout=seconds)
-        except subprocess.TimeoutExpired:
+            done = run_process(command, seconds, request.encode(), stdout=output, stderr=errors)
+        except TimeoutExpired:
             output.seek(0)
             lines = output.read().splitlines()
-            at = json.loads(lines[-2])[1] if len(lines) > 1 else 1
+            at = Match(*json.loads(lines[-2])).line if len(lines) > 1 else 1  # the last line may be cut off
             raise UsageError(
                 f"{path}: the regular expression did not come to its end within {seconds:g} s (it got to line {at:,} "
                 "at least); give one that backtracks less, or a larger --parse-limit"
             ) from None
-        finally:
-            child.kill()
-            child.wait()
-        if child.returncode:
+        if done.returncode:
             errors.seek(0)
             error_lines = errors.read().decode(errors="replace").strip().splitlines()
             why = error_lines[-1][:200] if error_lines else "the reader of the log ended early"

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import threading
-import time
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.portable import set_alarm
+from precede.checker.support.signals import suspend_deadlines
 from ..cluster_diagnostics import NO_WORKER_SECONDS, has_no_worker, no_worker_message, summarise_spark_error
 from ..session import JobTag
 from .shuffle import Expansion, TaskFiles
@@ -20,9 +19,6 @@ if TYPE_CHECKING:
 
 POLL_SECONDS = 0.25
 """The interval between two checks of the limits while a job runs."""
-
-GRACE_SECONDS = 10.0
-"""The minimum time after a job before the time limit may abort a model call."""
 
 SPARK_SETTINGS = {
     "spark.driver.maxResultSize": "0",
@@ -53,7 +49,7 @@ class Jobs:
     def session(self) -> SparkSession:
         """The session, started on first use."""
         if self._session is None:
-            with suspend_alarm():
+            with suspend_deadlines():
                 self._session = self._start()
         return self._session
 
@@ -92,7 +88,7 @@ class Jobs:
         from py4j.protocol import Py4JError  # type: ignore[import-untyped]
         from pyspark.errors import PySparkException
 
-        job_ended, stopped = threading.Event(), list[bool]()
+        job_ended, cancelled = threading.Event(), threading.Event()
         results: list[list[Any]] = []
         errors: list[BaseException] = []
         tag = JobTag(self.session.sparkContext)
@@ -105,8 +101,8 @@ class Jobs:
                 errors.append(error)
 
         job = threading.Thread(target=work, daemon=True)
-        ticker = threading.Thread(target=self._monitor_job, args=(job_ended, stopped, tag), daemon=True)
-        with suspend_alarm():
+        ticker = threading.Thread(target=self._monitor_job, args=(job_ended, cancelled, tag), daemon=True)
+        with suspend_deadlines():  # at the time limit, the job is cancelled instead
             job.start()
             ticker.start()
             try:
@@ -120,22 +116,21 @@ class Jobs:
                 ticker.join()
         if results:
             return results[0]
-        if stopped:
+        if cancelled.is_set():
             return None
         if isinstance(errors[0], PySparkException | Py4JError | OSError):
             raise EnvironmentProblem(summarise_spark_error(errors[0])) from None
         raise errors[0]
 
-    def _monitor_job(self, over: threading.Event, stopped: list[bool], tag: JobTag) -> None:
-        """Until `over` is set, report progress or a lack of workers. On a limit or Ctrl-C, note it in `stopped` and
-        cancel."""
+    def _monitor_job(self, job_ended: threading.Event, cancelled: threading.Event, tag: JobTag) -> None:
+        """Report progress or a lack of workers until the job has ended. Cancel it on a limit or Ctrl-C."""
         context = self.session.sparkContext
         seconds_without_worker = 0.0
-        while not over.wait(POLL_SECONDS):
+        while not job_ended.wait(POLL_SECONDS):
             with suppress(Exception):  # the Java process may be gone; the thread that waits for the job reports that
                 seconds_without_worker = seconds_without_worker + POLL_SECONDS if has_no_worker(context) else 0.0
                 if self.watch.is_interrupted():
-                    stopped.append(True)
+                    cancelled.set()
                     tag.cancel()
                 elif seconds_without_worker >= NO_WORKER_SECONDS:
                     if self.on_waiting is not None:
@@ -145,18 +140,3 @@ class Jobs:
                     stages = [tracker.getStageInfo(stage) for stage in tracker.getActiveStageIds()]
                     known = [stage for stage in stages if stage is not None]
                     self.on_tick(sum(s.numCompletedTasks for s in known), sum(s.numTasks for s in known))
-
-
-@contextmanager
-def suspend_alarm() -> Iterator[None]:
-    """Suspend the alarm that aborts hanging model calls. At the time limit, a Spark job is cancelled instead."""
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    seconds = set_alarm(0)
-    start_time = time.monotonic()
-    try:
-        yield
-    finally:
-        if seconds:
-            set_alarm(max(GRACE_SECONDS, seconds - (time.monotonic() - start_time)))

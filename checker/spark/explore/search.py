@@ -27,11 +27,12 @@ from precede.checker.search.explicit.search import Search, ViolationSite
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.tables import Array
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.signals import suspend_deadlines
 from ..storage import StoragePath
 from . import journal, worker
 from .fingerprints import LocalFingerprints, fingerprint_states
 from .folder import ExplorationFolder, LevelRecord
-from .jobs import Jobs, suspend_alarm
+from .jobs import Jobs
 from .journal import DAMAGED_MESSAGE, STEP_KINDS, Journal, JournalBatch, check_batch, check_reached, read_journal
 from .level_checks import check_read, check_written, count_stored_states
 from .local_tables import LocalTableWriter
@@ -198,7 +199,7 @@ class SparkSearch(Search):
         """Run `task` on all states of a level, in the driver if they are few. Return its output; None if stopped."""
         if self.sizes[number] <= self.max_driver_states:
             return pa.Table.from_batches(task(self._driver_context())(read_state_batches(self._state_files([number]))))
-        with suspend_alarm():
+        with suspend_deadlines():
             work = task(self._worker_context())
             shares = self._split_files(number, [])
             batches = self.jobs.collect(shares, lambda share: work(read_state_batches(share.files)))
@@ -215,7 +216,7 @@ class SparkSearch(Search):
             reports = list(expansion.gather(0, expansion.scatter(share)))
         else:
             expected = self.sizes[number] * self._last_transitions // self.sizes[number - 1]
-            with suspend_alarm():
+            with suspend_deadlines():
                 parts = self._choose_task_count(expected + (self.states if earlier else 0))
                 by_newest = int(self.space.locals.size[0]) >= parts * MIN_LOCALS_PER_PARTITION
                 expansion = Expansion(self._worker_context(), parts, target, name, by_newest)

@@ -1,0 +1,351 @@
+"""The one owner of this process's signal handlers and timers. All other code passes callbacks to these functions.
+
+- An *interrupt* is Ctrl-C or SIGTERM. It goes to the callback of the innermost `on_interrupt`.
+- A *deadline* calls its callback at a moment of real time. Deadlines form a stack, and the innermost one has the timer.
+- `every_cpu_seconds` polls by processor time.
+- `cancel_on_signal` cancels a native call, during which Python runs no handler.
+
+Python runs handlers only in the main thread, so in other threads these contexts do nothing. The same holds for timers
+on Windows: a time limit takes effect there only where the code looks at the clock. A callback runs between any two
+instructions of the main thread, and what it raises is raised there.
+
+A process that hangs in native code is beyond all of this; `cli/supervisor.py` ends it from outside.
+"""
+
+from __future__ import annotations
+
+import signal
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from functools import cache
+from types import FrameType
+from typing import Any
+
+from .errors import Interrupted
+
+Callback = Callable[[FrameType | None], None]
+"""Receives the frame that was running when the signal arrived."""
+_Handler = Callable[[int, FrameType | None], Any]
+
+INTERRUPTS = (signal.SIGINT, signal.SIGTERM)
+RESUME_SECONDS = 10.0
+"""The least time that a deadline has left when an inner one ends, so that the result of the inner block can be used."""
+CANCEL_INTERVAL = 0.05
+"""Seconds between two attempts to cancel a native call."""
+
+
+def available_signals(*names: str) -> tuple[signal.Signals, ...]:
+    """Return those of the named signals, such as "SIGHUP", that this system has."""
+    return tuple(getattr(signal, name) for name in names if hasattr(signal, name))
+
+
+def _is_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
+
+
+@contextmanager
+def _restore_handlers(numbers: Iterable[signal.Signals]) -> Iterator[dict[int, Any]]:
+    """Provide the present handlers of those signals whose handler may be replaced, and put them back afterwards.
+
+    That excludes handlers of native code, such as a profiler's: Python could not put them back.
+    """
+    present = {number: signal.getsignal(number) for number in numbers} if _is_main_thread() else {}
+    handlers: dict[int, Any] = {number: handler for number, handler in present.items() if handler is not None}
+    try:
+        yield handlers
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+
+
+@contextmanager
+def _handle(numbers: Iterable[signal.Signals], handler: _Handler) -> Iterator[dict[int, Any]]:
+    """Handle these signals with `handler`. Provides the handlers that it replaces."""
+    with _restore_handlers(numbers) as replaced:
+        for number in replaced:
+            signal.signal(number, handler)
+        yield replaced
+
+
+# Interrupts
+
+_forwarded: list[list[int]] = []
+"""For each active `forward_signals`, innermost last: the interrupts that have arrived."""
+
+
+def raise_on_termination() -> None:
+    """From now on, raise `Interrupted` on Ctrl-C, SIGTERM and SIGHUP, so that a command cleans up before it ends."""
+
+    def interrupt(number: int, frame: FrameType | None) -> None:
+        raise Interrupted
+
+    for number in available_signals("SIGINT", "SIGTERM", "SIGHUP"):
+        if signal.getsignal(number) in (signal.SIG_DFL, signal.default_int_handler):
+            signal.signal(number, interrupt)
+
+
+@contextmanager
+def on_interrupt(callback: Callback, *, even_if_ignored: bool = False) -> Iterator[None]:
+    """Call `callback` on Ctrl-C and SIGTERM, in place of the enclosing callback or handler.
+
+    A signal that the process ignores, as a shell's background job does with Ctrl-C, stays ignored unless
+    `even_if_ignored`. Inside `forward_signals` it always stays ignored.
+    """
+
+    def handler(number: int, frame: FrameType | None) -> None:
+        record_signal(number)
+        callback(frame)
+
+    takes_all = even_if_ignored and not _forwarded
+    numbers = [number for number in INTERRUPTS if takes_all or signal.getsignal(number) != signal.SIG_IGN]
+    with _handle(numbers, handler):
+        yield
+
+
+@contextmanager
+def forward_signals() -> Iterator[None]:
+    """Treat interrupts as a library must: they stop the job, and then reach the caller's own handler.
+
+    The signal is raised again when the context ends, so child processes and temporary files are gone by then.
+    """
+    if not _is_main_thread():
+        yield
+        return
+    _forwarded.append([])
+    try:
+        yield
+    finally:
+        for number in dict.fromkeys(_forwarded.pop()):
+            signal.raise_signal(number)
+
+
+def record_signal(number: int) -> None:
+    """Remember a signal that has stopped a job, so that `forward_signals` raises it again."""
+    if _forwarded:
+        _forwarded[-1].append(number)
+
+
+@contextmanager
+def keep_interrupt_handlers() -> Iterator[None]:
+    """Undo the changes that a library makes to the handlers of interrupts during this block."""
+    with _restore_handlers(INTERRUPTS):
+        yield
+
+
+class DeferredSignals:
+    """Interrupts that have arrived, and the `handlers` that have yet to run for them."""
+
+    def __init__(self) -> None:
+        self.handlers: dict[int, _Handler] = {}
+        self._arrived: list[int] = []
+
+    def defer(self, number: int, frame: FrameType | None) -> None:
+        """Record a signal, as its temporary handler. A second signal runs the real handlers at once."""
+        self._arrived.append(number)
+        if len(self._arrived) > 1:
+            self.run_handlers()
+
+    def run_handlers(self) -> None:
+        """Run the real handlers of the recorded signals."""
+        arrived, self._arrived = self._arrived, []
+        for number in arrived:
+            self.handlers[number](number, None)
+
+
+_deferred: list[DeferredSignals] = []
+"""The signals of the outermost `defer_interrupts`; empty outside that context."""
+
+
+@contextmanager
+def defer_interrupts() -> Iterator[None]:
+    """Hold an interrupt back until `deliver_interrupts` or the end of the block. A second one is handled at once."""
+    if _deferred or not _is_main_thread():
+        yield
+        return
+    deferred = DeferredSignals()
+    deferred.handlers = {number: handler for number in INTERRUPTS if callable(handler := signal.getsignal(number))}
+    _deferred.append(deferred)
+    try:
+        with _handle(map(signal.Signals, deferred.handlers), deferred.defer):
+            yield
+    finally:
+        _deferred.clear()
+    deferred.run_handlers()
+
+
+def deliver_interrupts() -> None:
+    """Handle the interrupt that `defer_interrupts` has held back, if there is one."""
+    if _deferred and _is_main_thread():
+        _deferred[0].run_handlers()
+
+
+# Deadlines
+
+
+class Deadline:
+    """A callback that `deadline` has put on the stack. It is called once for each `set`."""
+
+    def __init__(self, callback: Callback) -> None:
+        self.callback = callback
+        self.due_at: float | None = None
+        """A value of `time.monotonic()`; None while the deadline is not set."""
+
+    def set(self, seconds: float) -> None:
+        """Call the callback after `seconds`, instead of at the time that was set before."""
+        self.due_at = time.monotonic() + seconds
+        if _deadlines and _deadlines[-1] is self:
+            set_alarm(max(seconds, 1e-6))  # 0 would cancel the alarm
+
+
+_deadlines: list[Deadline] = []
+"""The active deadlines, innermost last."""
+
+
+@contextmanager
+def deadline(callback: Callback) -> Iterator[Deadline]:
+    """Provide a deadline that is not set yet. The enclosing deadlines wait until the block has ended.
+
+    If other code has set the alarm, as pytest-timeout does, that alarm must ring, and the callback is never called.
+    """
+    entry = Deadline(callback)
+    is_foreign_alarm = not _deadlines and is_alarm_set()
+    with _handle(() if is_foreign_alarm else available_signals("SIGALRM"), _on_alarm) as replaced:
+        if not replaced:
+            yield entry
+            return
+        set_alarm(0)
+        _deadlines.append(entry)
+        try:
+            yield entry
+        finally:
+            _deadlines.remove(entry)
+            set_alarm(0)
+            if _deadlines and (due_at := _deadlines[-1].due_at) is not None:
+                _deadlines[-1].set(max(RESUME_SECONDS, due_at - time.monotonic()))
+
+
+@contextmanager
+def suspend_deadlines() -> Iterator[None]:
+    """Let no deadline ring during a block that must not be broken off, and that watches the time itself."""
+    with deadline(lambda frame: None):
+        yield
+
+
+def _on_alarm(number: int, frame: FrameType | None) -> None:
+    if _deadlines:
+        innermost = _deadlines[-1]
+        innermost.due_at = None
+        innermost.callback(frame)
+
+
+def set_alarm(seconds: float) -> float:
+    """Schedule SIGALRM after `seconds` (0 cancels it), and return the seconds that were left. Use `deadline`."""
+    return signal.setitimer(signal.ITIMER_REAL, seconds)[0] if hasattr(signal, "setitimer") else 0.0
+
+
+def is_alarm_set() -> bool:
+    """Return whether a SIGALRM is scheduled."""
+    return hasattr(signal, "getitimer") and signal.getitimer(signal.ITIMER_REAL)[0] > 0
+
+
+# Polling by processor time
+
+
+@contextmanager
+def every_cpu_seconds(interval: float, callback: Callback) -> Iterator[None]:
+    """Call `callback` whenever the process has used another `interval` of processor time, after the enclosing ones."""
+    numbers = available_signals("SIGVTALRM")
+    enclosing = signal.getsignal(numbers[0]) if numbers else None
+
+    def handler(number: int, frame: FrameType | None) -> None:
+        if callable(enclosing):
+            enclosing(number, frame)
+        callback(frame)
+
+    with _handle(numbers, handler) as replaced:
+        if not replaced:
+            yield
+            return
+        enclosing_timer = signal.setitimer(signal.ITIMER_VIRTUAL, interval, interval)
+        try:
+            yield
+        finally:
+            signal.setitimer(signal.ITIMER_VIRTUAL, *enclosing_timer)
+
+
+# Native calls
+
+
+class SignalListener:
+    """A thread that calls `cancel` when a signal arrives. Python writes each signal's number to `wakeup_socket`."""
+
+    def __init__(self) -> None:
+        import socket  # only the prover needs it
+
+        self.cancel: Callable[[], object] | None = None
+        self._reader, self.wakeup_socket = socket.socketpair()
+        self.wakeup_socket.setblocking(False)
+        threading.Thread(target=self._listen, name="precede-signals", daemon=True).start()
+
+    def _listen(self) -> None:
+        # The signal of `every_cpu_seconds` arrives all the time: no long call could ever finish.
+        ignored = available_signals("SIGVTALRM")
+        while received := self._reader.recv(1):
+            cancel = None if received[0] in ignored else self.cancel
+            while cancel is not None and cancel is self.cancel:  # the call may not have started yet, so keep trying
+                cancel()
+                time.sleep(CANCEL_INTERVAL)
+
+
+@cache
+def _get_listener() -> SignalListener:
+    return SignalListener()
+
+
+@contextmanager
+def cancel_on_signal(cancel: Callable[[], object]) -> Iterator[None]:
+    """Call `cancel` from another thread, until the block ends, once a signal waits for its handler.
+
+    The block makes a native call that releases the interpreter lock, and `cancel` makes that call return. The handler
+    then runs as usual. If it raises nothing, the caller should repeat the call.
+    """
+    if not _is_main_thread():
+        yield
+        return
+    listener = _get_listener()
+    listener.cancel = cancel
+    previous = signal.set_wakeup_fd(listener.wakeup_socket.fileno(), warn_on_full_buffer=False)
+    try:
+        yield
+    finally:
+        listener.cancel = None
+        signal.set_wakeup_fd(previous)
+
+
+# Forked workers
+
+
+@contextmanager
+def block_signals() -> Iterator[Callable[[], None]]:
+    """Hold signals back while this process forks workers, which must not run its callbacks.
+
+    Provides the function that each worker calls first. The worker then ignores Ctrl-C, since the main process ends its
+    workers, and has no deadline.
+    """
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, available_signals("SIGINT", "SIGTERM", "SIGHUP", "SIGALRM"))
+
+    def reset_in_worker() -> None:
+        _deadlines.clear()
+        _deferred.clear()
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        if callable(signal.getsignal(signal.SIGHUP)):
+            signal.signal(signal.SIGHUP, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+    try:
+        yield reset_in_worker
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
