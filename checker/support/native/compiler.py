@@ -92,11 +92,17 @@ def compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledK
     results = _store_results(builder, split(result) if isinstance(result.type, Group) else [result])
     ranks = list(_list_ranks(frame.type))
     words = sum(ranks) + len(ranks) + 1
+    body = builder.body()
     entry = ENTRY.format(
-        name=name, count=len(ranks), ranks=", ".join(f"i8 {rank}" for rank in ranks), frame_words=words,
-        frame_bytes=8 * words, data_offset=DATA_OFFSET, body=builder.body(),
-    )  # fmt: skip
-    code = emit_object_code("".join([entry, *(each.text for each in module.functions.values()), DECLARATIONS]))
+        name=name,
+        count=len(ranks),
+        ranks=", ".join(f"i8 {rank}" for rank in ranks),
+        frame_words=words,
+        frame_bytes=8 * words,
+        data_offset=DATA_OFFSET,
+        body=body,
+    )
+    code = emit_object_code(entry + module.format_definitions(body) + DECLARATIONS)
     return CompiledKernel(name, results if isinstance(result.type, Group) else results[0], code)
 
 

@@ -12,7 +12,9 @@ from __future__ import annotations
 import ast
 import builtins
 import math
-from collections.abc import Callable, Sequence
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, reduce
 from typing import Any, NamedTuple
 
@@ -46,6 +48,9 @@ Variables = dict[str, Value]
 RESULT = "<result>"
 """The name under which a returned value, or that of a conditional expression, travels along an `Edge`."""
 
+_CALLED_SYMBOL = re.compile(r'@"[^"]+"')
+"""Finds the calls of kernels in a function's body, since only their symbols are quoted."""
+
 
 class Edge(NamedTuple):
     """A block that still lacks its final jump, and the variables at its end."""
@@ -55,11 +60,12 @@ class Edge(NamedTuple):
 
 
 class Function(NamedTuple):
-    """A translated kernel: its LLVM name, its result type and its definition."""
+    """A translated kernel: its LLVM name, its result type, and its definition without attributes."""
 
     symbol: str
     result: Type
-    text: str
+    head: str
+    body: str
 
 
 class Module:
@@ -78,10 +84,27 @@ class Module:
             self._active.add(kernel)
             self.functions[key] = _Translator(self, kernel).translate(key[1])
             self._active.remove(kernel)
-        symbol, result, _ = self.functions[key]
+        symbol, result = self.functions[key].symbol, self.functions[key].result
         packed = builder.emit(f"call {_struct(result)} {symbol}({_parameters(arguments)})")
         places = range(len(register_types(result)))
         return Value(result, tuple(builder.emit(f"extractvalue {_struct(result)} {packed}, {i}") for i in places))
+
+    def format_definitions(self, entry_body: str) -> str:
+        """Return the LLVM text of all functions. `entry_body` is the code that calls the outermost kernel.
+
+        A function with a single call is inlined at once. LLVM would inline it anyway, but only after optimising it,
+        and would then optimise the result again: that doubles the time of its optimiser.
+        """
+        calls = Counter(_CALLED_SYMBOL.findall(entry_body))
+        definitions = []
+        for (kernel, _), function in reversed(self.functions.items()):  # callers come before their callees
+            is_inlined = kernel.inlined or calls[function.symbol] == 1
+            copies = calls[function.symbol] if is_inlined else 1
+            for callee in _CALLED_SYMBOL.findall(function.body):
+                calls[callee] += copies
+            attributes = "nounwind alwaysinline" if is_inlined else "nounwind"
+            definitions.append(f"{function.head} {attributes} {{\n{function.body}}}\n")
+        return "".join(definitions)
 
 
 def _struct(type: Type) -> str:
@@ -102,8 +125,16 @@ def _parameters(values: Sequence[Value]) -> str:
 @cache
 def _parse_definitions(source: tuple[str, ...]) -> dict[int, ast.FunctionDef]:
     """Return the functions of a file by the number of their first line, which may hold a decorator."""
-    found = (node for node in ast.walk(ast.parse("\n".join(source))) if isinstance(node, ast.FunctionDef))
+    found = (node for node in _walk_statements(ast.parse("\n".join(source))) if isinstance(node, ast.FunctionDef))
     return {min([node.lineno, *(each.lineno for each in node.decorator_list)]): node for node in found}
+
+
+def _walk_statements(node: ast.AST) -> Iterator[ast.AST]:
+    """Yield all statements below a node. `ast.walk` also visits every expression, which slows down a first run."""
+    for field in ("body", "orelse", "handlers", "finalbody", "cases"):
+        for child in getattr(node, field, ()):
+            yield child
+            yield from _walk_statements(child)
 
 
 def _unify_variables(edges: Sequence[Edge]) -> dict[str, Type]:
@@ -126,6 +157,7 @@ class _Translator(Builder):
         super().__init__()
         self.module, self.kernel = module, kernel
         self.has_negative_indices = kernel.has_negative_indices
+        self.globals = dict(referenced_values(kernel))
         self.variables: Variables = {}
         self.exits: dict[type, list[Edge]] = {ast.Return: [], ast.Break: [], ast.Continue: []}
 
@@ -143,9 +175,8 @@ class _Translator(Builder):
             packed = self.emit(f"insertvalue {struct} {packed}, {kind} {register}, {place}")
         self.block.append(f"ret {struct} {packed}")
         symbol = f'@"{code.co_name}.{len(self.module.functions)}"'
-        inline = "alwaysinline" if self.kernel.inlined else ""
-        head = f"define internal {struct} {symbol}({_parameters(parameters)}) nounwind {inline}"
-        return Function(symbol, result.type, f"{head} {{\n{self.body()}}}\n")
+        head = f"define internal {struct} {symbol}({_parameters(parameters)})"
+        return Function(symbol, result.type, head, self.body())
 
     # Control flow
 
@@ -347,7 +378,7 @@ class _Translator(Builder):
             return getattr(module, node.attr, None)
         if not isinstance(node, ast.Name) or node.id in self.kernel.function.__code__.co_varnames:
             return None
-        return dict(referenced_values(self.kernel)).get(node.id, vars(builtins).get(node.id))
+        return self.globals.get(node.id, vars(builtins).get(node.id))
 
     def evaluate(self, node: ast.expr) -> Value:
         match node:
