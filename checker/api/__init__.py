@@ -9,10 +9,10 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from precede.checker.core.problem_options import Property
+    from precede.checker.support.options import several
     from .model_check import check
-    from .problem_options import Property
     from .results import Checked
-    from .validation import several
 
 __all__ = ["Checked", "Property", "check", "several"]
 

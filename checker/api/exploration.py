@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import MISSING, dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.core.problem_options import AnyModel, ProblemOptions, Property
+from precede.checker.support.options import (
+    Section,
+    build_options,
+    option,
+    option_like,
+)
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
-from .problem_options import PROBLEM_RULES, AnyModel, ProblemOptions, Property
+from .limit_options import LimitOptions
 from .results import Checked, Report, save_trace
-from .validation import Duration, Integer, build_options, validate
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -23,14 +29,15 @@ if TYPE_CHECKING:
 class ExploreOptions(ProblemOptions, SparkOptions):
     """The options of `precede explore`. Raises UsageError for a value out of range."""
 
-    out: str | Path
-    to_the_end: bool = False
-    max_states: int | None = None
-    time_limit: float | None = None
-
-    def __post_init__(self) -> None:
-        super().__post_init__()
-        validate(self, PROBLEM_RULES | {"max_states": Integer(1), "time_limit": Duration()})
+    out: str | Path = option(
+        MISSING,
+        "The folder for the tables: a path or an hdfs: URI. An unfinished exploration in it is resumed.",
+        metavar="DIR",
+        section=Section.OUTPUT,
+    )
+    to_the_end: bool = option(False, "Explore all states, even after every property is decided.")
+    max_states: int | None = option_like(LimitOptions, "max_states", help="Stop after the level with the N-th state.")
+    time_limit: float | None = option_like(LimitOptions, "time_limit")
 
 
 def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> Report:

@@ -11,7 +11,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from .validation import Integer, validate
+from precede.checker.support.options import (
+    ByteCount,
+    Section,
+    option,
+    validate,
+)
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -25,12 +30,18 @@ class SparkOptions:
     starts one on `master` (default: that of spark-submit, or local[*]) with `memory` bytes for each executor.
     """
 
-    master: str | None = None
-    memory: int = 2 * 2**30
+    master: str | None = option(
+        None,
+        "Where Spark runs: local[N], local-cluster[N,CORES,MIB], spark://HOST:PORT, ...  [default: as "
+        "spark-submit says, or local[*]]",
+        metavar="URL",
+        section=Section.SPARK,
+    )
+    memory: int = option(2 * 2**30, "Memory of each executor.", ByteCount(), "SIZE", section=Section.SPARK)
     spark: SparkSession | None = None
 
     def __post_init__(self) -> None:
-        validate(self, {"memory": Integer(1)})
+        validate(self)
         if self.spark is not None:
             from precede.checker.spark.session import check_session
 

@@ -13,12 +13,21 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
+from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable
+from precede.checker.support.options import (
+    Duration,
+    Integer,
+    Section,
+    as_settings,
+    build_options,
+    flag_of,
+    option,
+    option_like,
+)
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
-from .problem_options import AnyModel
-from .validation import Duration, Integer, Rule, build_options, flag_of, validate
 
 if TYPE_CHECKING:
     from pandas import DataFrame as PandasFrame  # type: ignore[import-untyped]
@@ -31,15 +40,8 @@ if TYPE_CHECKING:
 
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry", "Jaeger", "Zipkin"]
 Attempt = Literal["first", "last", "successful"]
+LOG_FORMATS = get_args(LogFormat)
 EventOrder = Literal["lines", "time"]
-RULES: dict[str, Rule] = {
-    "window": Integer(1),
-    "diagrams": Integer(0, 100),
-    "parse_limit": Duration(),
-    "format": get_args(LogFormat),
-    "order": get_args(EventOrder),
-    "attempt": get_args(Attempt),
-}
 MAX_FOLLOWED_LINES = 1000
 """How many of its last lines the result of `follow` keeps."""
 
@@ -53,36 +55,95 @@ class AuditOptions(SparkOptions):
     """
 
     logs: tuple[str, ...] = ()
-    key: str | None = None
-    attempt: Attempt = "successful"
-    skew: float = 0.0
+    key: str | None = option(
+        None,
+        "Only messages with the same value of this field must be in order, across all replicas of a consumer group.",
+        metavar="FIELD",
+    )
+    attempt: Attempt = option("successful", "Which delivery of a message counts.", get_args(Attempt))
+    skew: float = option(0.0, "How far the clocks of two replicas may differ: 50ms, or seconds.", metavar="TIME")
     """In seconds."""
-    verbose: bool = False
-    follow: bool = False
-    window: int = 100_000
-    model: AnyModel | None = None
-    readings: tuple[str, ...] = ()
-    settings: tuple[str, ...] = ()
-    send: tuple[str, ...] = ()
-    receive: tuple[str, ...] = ()
-    deliver: tuple[str, ...] = ()
-    other: tuple[str, ...] = ()
-    fields: tuple[str, ...] = ()
-    format: LogFormat | None = None
-    order: EventOrder | None = None
-    out: str | Path | None = None
-    parser: str | None = None
-    delimiter: str | None = None
-    parse_limit: float = 60.0
-    together: str | None = None
-    diagrams: int = 5
-    html: str | Path | None = None
+    verbose: bool = option(False, "Also print crowns, and the bytes that algorithms would add.", section=Section.OUTPUT)
+    follow: bool = option(False, "Check the log while it is written, and print each violation at once.")
+    window: int = option(100_000, "How many messages --follow remembers.", Integer(1), "N")
+    model: AnyModel | None = option(
+        None, "Replay the log through this model, such as ks or file.py:Class.", metavar="NAME"
+    )
+    readings: tuple[str, ...] = option_like(
+        ProblemOptions, "readings", help="A reading of the model of --model; may be repeated."
+    )
+    settings: tuple[str, ...] = option_like(
+        ProblemOptions, "settings", help="A parameter of the model of --model; may be repeated."
+    )
+    send: tuple[str, ...] = option((), "The log's words for a send.", metavar="WORD,...", section=Section.READING)
+    receive: tuple[str, ...] = option(
+        (), "Its words for the arrival of a message.", metavar="WORD,...", section=Section.READING
+    )
+    deliver: tuple[str, ...] = option(
+        (), "Its words for the delivery to the application.", metavar="WORD,...", section=Section.READING
+    )
+    other: tuple[str, ...] = option(
+        (), "Its words for events that are none of these.", metavar="WORD,...", section=Section.READING
+    )
+    fields: tuple[str, ...] = option(
+        (),
+        "The log's field for process, kind, message, destinations, sender, channel, partition, clock, time, end, "
+        "duration, status, instance, namespace, service, group, trace, execution or text.",
+        metavar="MEANING=NAME",
+        section=Section.READING,
+        keyword="field",
+        convert=as_settings,
+    )
+    format: LogFormat | None = option(
+        None,
+        f"{', '.join(LOG_FORMATS)}.  [default: the one that explains most lines]",
+        LOG_FORMATS,
+        "NAME",
+        section=Section.READING,
+    )
+    order: EventOrder | None = option(
+        None, "The order of a process's events.  [default: lines]", get_args(EventOrder), section=Section.READING
+    )
+    out: str | Path | None = option(
+        None,
+        "Store tables, diagrams and ShiViz logs here; a second run resumes.",
+        metavar="DIR",
+        section=Section.OUTPUT,
+    )
+    parser: str | None = option(
+        None,
+        "A pattern for one event, with the groups host and clock, or kind and message (also host, to, sender, "
+        "channel, time, event); or the name of a known one: chord, broadcast, simpledb, facebook, ewd998.",
+        metavar="REGEX",
+        section=Section.READING,
+    )
+    delimiter: str | None = option(
+        None, "The separator between the executions of a ShiViz log.", metavar="REGEX", section=Section.READING
+    )
+    parse_limit: float = option(
+        60.0, "The time limit for one regular expression on one log.", Duration(), "SECONDS", section=Section.LIMITS
+    )
+    together: str | None = option(
+        None, "The execution for all events, of any log, that name none.", metavar="NAME", section=Section.READING
+    )
+    diagrams: int = option(5, "Diagrams of an execution in --out, at most (0 to 100).", Integer(0, 100), "N")
+    html: str | Path | None = option(
+        None,
+        "Write one page with the verdict and the violations to step through.",
+        metavar="FILE",
+        section=Section.OUTPUT,
+    )
+    master: str | None = option_like(
+        SparkOptions,
+        "master",
+        help="Let Spark read and distribute: local[*], spark://HOST:PORT, ...  "
+        "[default: local[*] from 1 GiB of logs on, else one process]",
+    )
     json: str | Path | None = None
     """The caller writes this file and `html`; neither may be one of the logs."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        validate(self, RULES)
         if isinstance(self.skew, bool) or not isinstance(self.skew, int | float) or not 0 <= self.skew < math.inf:
             raise UsageError(f"--skew {self.skew!r}: give a number of seconds, 0 or more")
         if self.key is not None and not (isinstance(self.key, str) and self.key):
@@ -112,10 +173,10 @@ class AuditOptions(SparkOptions):
         from precede.checker.audit.tables import KIND_NAMES
 
         words: dict[str, int] = {}
-        for kind, option in enumerate(KIND_NAMES):
-            for word in (word.strip().lower() for listed in getattr(self, option) for word in listed.split(",")):
+        for kind, kind_name in enumerate(KIND_NAMES):
+            for word in (word.strip().lower() for listed in getattr(self, kind_name) for word in listed.split(",")):
                 if words.setdefault(word, kind) != kind:
-                    raise UsageError(f"`{word}` is given to both --{KIND_NAMES[words[word]]} and --{option}")
+                    raise UsageError(f"`{word}` is given to both --{KIND_NAMES[words[word]]} and --{kind_name}")
         fields: dict[str, str] = {}
         for pair in self.fields:
             meaning, equals, name = pair.partition("=")
@@ -158,7 +219,9 @@ class AuditOptions(SparkOptions):
         ):
             if (value := getattr(self, name)) != getattr(AuditOptions, name):
                 words += [
-                    w for one in (value if isinstance(value, tuple) else [value]) for w in (flag_of(name), str(one))
+                    w
+                    for one in (value if isinstance(value, tuple) else [value])
+                    for w in (flag_of(self, name), str(one))
                 ]
         return shlex.join(words)
 

@@ -5,17 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from precede.checker.core.bounds import Dests
-from precede.checker.core.problem import DEFAULT_PROCESSES, Problem, build_problem
+from precede.checker.core.problem import DEFAULT_PROCESSES, Problem
+from precede.checker.core.problem_options import ProblemOptions, build_problem
+from precede.checker.support.options import (
+    SEED,
+    Integer,
+    option,
+    option_like,
+    validate,
+)
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
 from precede.models import Model
+from .limit_options import LimitOptions
 from .results import Report
-from .validation import SEED, Duration, Integer, Rule, validate
 
 SUPPORTED_DESTS = ("unicast", "multicast", "broadcast")
-RULES: dict[str, Rule] = {
-    "processes": Integer(2, 5), "sends": Integer(1, 10), "more": Integer(1, 3), "sample": Integer(1), "seed": SEED,
-    "dests": SUPPORTED_DESTS, "time_limit": Duration(),
-}  # fmt: skip
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,18 +27,26 @@ class MinimalityOptions:
     """The options of `precede minimal`. Raises UsageError for a value out of range."""
 
     model: str | type[Model] | Model = "ks"
-    processes: int = DEFAULT_PROCESSES
-    sends: int = 3
-    dests: Dests | None = None
-    settings: tuple[str, ...] = ()
-    readings: tuple[str, ...] = ()
-    more: int = 1
-    sample: int | None = None
-    seed: int = 0
-    time_limit: float | None = None
+    processes: int = option_like(
+        ProblemOptions, "processes", DEFAULT_PROCESSES, rule=Integer(2, 5), help="Number of processes, 2 to 5."
+    )
+    sends: int = option_like(
+        ProblemOptions,
+        "sends",
+        3,
+        rule=Integer(1, 10),
+        help="The most sends in the runs whose states and copies are examined, 1 to 10.",
+    )
+    dests: Dests | None = option_like(ProblemOptions, "dests", rule=SUPPORTED_DESTS)
+    settings: tuple[str, ...] = option_like(ProblemOptions, "settings")
+    readings: tuple[str, ...] = option_like(ProblemOptions, "readings")
+    more: int = option(1, "The most further sends when Z3 continues a run, 1 to 3.", Integer(1, 3), "N")
+    sample: int | None = option(None, "Examine only N causal pasts, drawn at random.", Integer(1), "N")
+    seed: int = option(0, "Seed of --sample.", SEED, "N")
+    time_limit: float | None = option_like(LimitOptions, "time_limit")
 
     def __post_init__(self) -> None:
-        validate(self, RULES)
+        validate(self)
 
     def build_problem(self) -> Problem:
         """Load the model and return the problem, with unordered channels. Raises a PrecedeError for a mistake."""

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.core.bounds import CHANNELS, MAX_PROCESSES, MAX_SENDS, Channel, Dests, SelfAddressed
 from precede.checker.core.problem import (
+    AUTO_SECONDS,
     DEFAULT_PROCESSES,
     DEFAULT_RUNS,
     DEFAULT_SENDS,
@@ -26,15 +27,28 @@ from precede.checker.core.problem import (
     Problem,
     SearchOptions,
 )
+from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
 from precede.checker.programs.model import as_program
 from precede.checker.support.errors import PrecedeError, UsageError
+from precede.checker.support.options import (
+    SEED,
+    Duration,
+    Integer,
+    Rule,
+    Section,
+    build_options,
+    changed_fields,
+    flag_of,
+    option,
+    option_like,
+    validate,
+)
 from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, text_callback
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.models import Model
-from .problem_options import PROBLEM_FIELDS, PROBLEM_RULES, AnyModel, ProblemOptions, Property
+from .limit_options import LimitOptions
 from .results import Checked, Report, save_trace
-from .validation import SEED, Duration, Integer, Rule, build_options, changed_fields, flag_of, validate
 
 if TYPE_CHECKING:
     from precede.checker.programs import Program
@@ -69,21 +83,6 @@ ACCEPTED = {
 ONLY_IN = {"steps": Mode.Z3, "runs": Mode.DIRECTED}
 MAX_WORKERS = 256
 
-RULES: dict[str, Rule] = {
-    **PROBLEM_RULES,
-    **dict.fromkeys(("timers", "silence"), Integer()),  # `build_program` and `measure_starvation` check the ranges
-    **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
-    "sends": Integer(words=("auto",)),
-    "steps": Integer(1, MAX_STEPS),
-    "workers": Integer(1, MAX_WORKERS),
-    **dict.fromkeys(("writers", "reloads"), Integer()),  # `ReplicaBounds` checks the ranges
-    "channel": (*CHANNELS, "causal"),
-    "seed": SEED,
-    "time_limit": Duration(),
-    "answer_limit": Duration(),
-    "engine": get_args(Engine),
-    "search": get_args(SearchOrder),
-}
 Z3_RULES: dict[str, Rule] = {
     "processes": Integer(2, MAX_Z3_PROCESSES),
     "sends": Integer(1),
@@ -93,49 +92,169 @@ Z3_RULES: dict[str, Rule] = {
 
 
 @dataclass(frozen=True, kw_only=True)
-class CheckOptions(ProblemOptions):
+class CheckOptions(LimitOptions, ProblemOptions):
     """The options of `precede check`. Raises UsageError for a value out of range, or one that the mode would ignore.
 
     None selects a default that depends on the model or on the mode. `silence` measures sender starvation: how
-    long a sender can be kept waiting while the others send that many messages.
+    long a sender can be kept waiting while the others send that many messages. Where an integer has no range here, its
+    user checks it: `build_program`, `ReplicaBounds` or `measure_starvation`.
     """
 
     model: AnyModel | None = None  # type: ignore[assignment]  # `program` can take its place
-    sends: int | Literal["auto"] | None = None  # type: ignore[assignment]
-    program: str | Path | Sequence[str | Path] | None = None
-    merge_states: bool = False
-    timers: int | None = None
-    answer_limit: float | None = None
-    atomic: bool = False
-    replica: type | str | Path | None = None
-    operations: tuple[str, ...] = ()
-    writers: int | None = None
-    reloads: int = 0
-    engine: Engine = "auto"
-    steps: int | None = None
-    fingerprints: bool = False
-    symmetry: bool = False
-    assume_symmetry: bool = False
-    search: SearchOrder = "bfs"
-    seed: int = 0
-    walks: int = SearchOptions.walks
-    runs: int | None = None
-    sizes: bool = False
-    silence: int | None = None
-    verbose: bool = False
-    max_states: int | None = None
-    time_limit: float | None = None
-    memory_limit: int | None = None
-    workers: int | None = None
+    sends: int | Literal["auto"] | None = option_like(
+        ProblemOptions,
+        "sends",
+        rule=Integer(words=("auto",)),
+        help=f"Sends in the whole run, at most; auto goes as far as the limits allow, by default for "
+        f"{AUTO_SECONDS} s.  [default: {DEFAULT_SENDS}; for TotalOrder 2; see also `precede list MODEL`]",
+    )  # type: ignore[assignment]
+    channel: Channel | Literal["causal"] | None = option_like(
+        ProblemOptions,
+        "channel",
+        rule=(*CHANNELS, "causal"),
+        help="What the channels promise; causal is for replicas.  [default: the weakest that the model is made for]",
+    )  # type: ignore[assignment]
+    program: str | Path | Sequence[str | Path] | None = option(
+        None,
+        'A program in any language in place of a model, such as "node node.js". It answers each line of JSON with'
+        " one line; `precede node --help` says how.",
+        metavar="COMMAND",
+        section=Section.MODEL,
+    )
+    merge_states: bool = option(
+        False,
+        'Count states as one when the program reports the same "state" in them. Faster, but an incomplete state '
+        "can hide bugs.",
+        section=Section.MODEL,
+    )
+    timers: int | None = option(
+        None,
+        "How often the program's timer may fire until its process sends or delivers a new message, and how often "
+        "its clock may jump.  [default: 1]",
+        Integer(),
+        "N",
+        section=Section.MODEL,
+    )
+    answer_limit: float | None = option(
+        None,
+        "How long to wait for one answer of the program.  [default: 5]",
+        Duration(),
+        "SECONDS",
+        section=Section.LIMITS,
+    )
+    atomic: bool = option(
+        False, "The messages that the program delivers in one answer are a set, in no order.", section=Section.MODEL
+    )
+    replica: type | str | Path | None = option(
+        None,
+        "A replica class in Python or JavaScript, in place of a model; see `precede node`.",
+        metavar="FILE:CLASS",
+        section=Section.REPLICAS,
+    )
+    operations: tuple[str, ...] = option(
+        (),
+        "The kinds of operations to try, such as set,delete; --sends bounds their number (by default 3).  "
+        "[default: all]",
+        metavar="NAMES",
+        section=Section.REPLICAS,
+    )
+    writers: int | None = option(
+        None, "How many of the replicas make operations.  [default: 2]", Integer(), "N", section=Section.REPLICAS
+    )
+    reloads: int = option(
+        0,
+        "Save and load replicas up to N times, at any moment.",
+        Integer(),
+        "N",
+        section=Section.REPLICAS,
+        keyword="reload",
+    )
+    engine: Engine = option(
+        "auto",
+        "Explore the histories of single processes, or global states; or let Z3 search all runs of --steps steps "
+        "(rst, ks, jang, gk and sa only).",
+        get_args(Engine),
+        section=Section.SEARCH,
+    )
+    steps: int | None = option(
+        None,
+        f"With --engine z3: the most steps of a run.  [default: {DEFAULT_STEPS}]",
+        Integer(1, MAX_STEPS),
+        "K",
+        section=Section.SEARCH,
+    )
+    fingerprints: bool = option(
+        False,
+        "Save memory: hold only a 64-bit fingerprint of each global state, and the states on disk.",
+        section=Section.SEARCH,
+    )
+    symmetry: bool = option(
+        False,
+        "Symmetry reduction: explore only one of the states that differ by a renaming of processes.",
+        section=Section.SEARCH,
+    )
+    assume_symmetry: bool = option(
+        False,
+        "As --symmetry, but faster: test only on a sample of the calls that the model treats all processes alike."
+        " The verdict says so.",
+        section=Section.SEARCH,
+    )
+    search: SearchOrder = option(
+        "bfs",
+        "bfs finds shortest counterexamples. random and directed try only some runs, so they never say `holds`; "
+        "directed prefers runs with late packets, and suits 4 or more processes.",
+        get_args(SearchOrder),
+        section=Section.SEARCH,
+    )
+    seed: int = option(0, "Seed of --search random and directed.", SEED, "N", section=Section.SEARCH)
+    walks: int = option(
+        SearchOptions.walks, "The number of runs that --search random tries.", Integer(1), "N", section=Section.SEARCH
+    )
+    runs: int | None = option(
+        None,
+        f"With --search directed: the most runs to try.  [default: {DEFAULT_RUNS}]",
+        Integer(1),
+        "N",
+        section=Section.SEARCH,
+    )
+    sizes: bool = option(
+        False,
+        "Instead of checking properties, measure the control information of every distinct packet: in the paper's"
+        " own units, and in bytes (4 for a counter, 2 for a process).",
+        section=Section.MEASUREMENTS,
+    )
+    silence: int | None = option(
+        None,
+        "Instead of checking properties, measure sender starvation: how long a process can be kept from sending "
+        "while the others send up to K more messages. --sends then bounds the run before that, by default to "
+        f"{DEFAULT_STARVATION_SENDS}.",
+        Integer(),
+        "K",
+        section=Section.MEASUREMENTS,
+    )
+    verbose: bool = option(
+        False,
+        "Also show initial states, default readings, all counts, how often each labelled step ran, and notes on "
+        "the engine.",
+        section=Section.OUTPUT,
+    )
+    workers: int | None = option(
+        None,
+        "Use at most N processors; with --program, run at most N instances of it. The result is the same for "
+        "every N.  [default: all]",
+        Integer(1, MAX_WORKERS),
+        "N",
+        section=Section.SEARCH,
+    )
 
     def __post_init__(self) -> None:
         mode = self.mode
-        validate(self, RULES)
+        validate(self)
         for name in changed_fields(self):
             if mode in ACCEPTED and name not in ACCEPTED[mode]:
-                raise UsageError(f"{flag_of(name)} cannot be used with {mode.value}")
+                raise UsageError(f"{flag_of(self, name)} cannot be used with {mode.value}")
             if ONLY_IN.get(name, mode) is not mode:
-                raise UsageError(f"{flag_of(name)} needs {ONLY_IN[name].value}")
+                raise UsageError(f"{flag_of(self, name)} needs {ONLY_IN[name].value}")
         if self.sends == "auto" and (mode is not Mode.EXPLORE or self.search == "random"):
             raise UsageError(f"--sends auto cannot be used with {mode.value or '--search random'}; give a number")
         if mode is Mode.Z3:
@@ -203,11 +322,13 @@ class CheckOptions(ProblemOptions):
         given = {name: getattr(self, name) for name in changed_fields(self) if name not in ("program", "replica")}
         if subject is None:
             for name in given.keys() & {"operations", "writers", "reloads"}:
-                raise UsageError(f"{flag_of(name)} is for replicas, which list operations: see `precede node --help`")
+                raise UsageError(
+                    f"{flag_of(self, name)} is for replicas, which list operations: see `precede node --help`"
+                )
             return None
         from .replica_check import ReplicaOptions
 
-        return ReplicaOptions.from_fields(subject, given)
+        return ReplicaOptions.from_fields(subject, given, self)
 
     def build_problem(self, **overrides: Any) -> Problem:
         """Load the model and return the verification problem. Raises a PrecedeError for a mistake in either."""

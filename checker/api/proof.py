@@ -7,25 +7,25 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.core.bounds import Channel, Dests
-from precede.checker.core.problem import build_problem
+from precede.checker.core.bounds import DESTS, Channel, Dests
+from precede.checker.core.problem_options import ProblemOptions, Property, build_problem
+from precede.checker.support.options import (
+    Integer,
+    Section,
+    build_options,
+    option,
+    option_like,
+    validate,
+)
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.models import Model
-from .problem_options import Property
+from .limit_options import LimitOptions
 from .results import Checked, save_trace
-from .validation import Duration, Integer, Rule, build_options, validate
 
 if TYPE_CHECKING:
     from precede.checker.prover.invariants.outcome import Outcome
 
 MAX_SEEDS = MAX_EFFORT = 100
-RULES: dict[str, Rule] = {
-    "processes": Integer(),  # `Bounds` checks the ranges of these two, and the load and the channel
-    "sends": Integer(),
-    "seeds": Integer(1, MAX_SEEDS),
-    "effort": Integer(1, MAX_EFFORT),
-    "time_limit": Duration(),
-}
 
 
 @dataclass(frozen=True)
@@ -36,21 +36,40 @@ class ProveOptions:
     """
 
     model: str | type[Model] | Model
-    dests: Dests | None = None
-    channel: Channel | None = None
-    readings: tuple[str, ...] = ()
-    settings: tuple[str, ...] = ()
-    properties: tuple[Property, ...] = ()
-    hints: tuple[Property, ...] = ()
-    processes: int = 3
-    sends: int = 3
-    seeds: int = 3
-    effort: int = 1
-    time_limit: float | None = None
-    smt2: str | Path | None = None
+    dests: Dests | None = option_like(
+        ProblemOptions, "dests", rule=tuple(dests for dests in DESTS if dests != "groups")
+    )
+    channel: Channel | None = option_like(ProblemOptions, "channel")
+    readings: tuple[str, ...] = option_like(ProblemOptions, "readings")
+    settings: tuple[str, ...] = option_like(ProblemOptions, "settings")
+    properties: tuple[Property, ...] = option_like(
+        ProblemOptions,
+        "properties",
+        help="A property to prove besides CausalOrder, or path.py:name for your own; may be repeated.  "
+        "[default: what the model claims]",
+    )
+    hints: tuple[Property, ...] = option(
+        (),
+        "A property of states or packets that the invariant may use; may be repeated.",
+        metavar="PATH.py:NAME",
+        section=Section.MODEL,
+        keyword="hint",
+    )
+    processes: int = option_like(
+        ProblemOptions, "processes", 3, help="Processes of the runs that are explored before and after the proof."
+    )
+    sends: int = option_like(ProblemOptions, "sends", 3, help="Sends in these runs, at most.")
+    seeds: int = option(
+        3, "Run Z3 with N seeds. For a claim, each must prove every verification condition.", Integer(1, MAX_SEEDS), "N"
+    )
+    effort: int = option(1, "Multiply the resource limits by N before the result is open.", Integer(1, MAX_EFFORT), "N")
+    time_limit: float | None = option_like(LimitOptions, "time_limit")
+    smt2: str | Path | None = option(
+        None, "Write each verification condition into this folder, as an SMT-LIB file.", metavar="DIR"
+    )
 
     def __post_init__(self) -> None:
-        validate(self, RULES)
+        validate(self)
 
 
 def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Outcome:

@@ -10,6 +10,7 @@ from typing import Any, Literal
 from precede.checker.core.bounds import MAX_SENDS, ReplicaBounds
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import DEFAULT_PROCESSES
+from precede.checker.core.problem_options import Property
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.replay import ReplayResult
 from precede.checker.core.trace.values import printable
@@ -21,10 +22,9 @@ from precede.checker.replicas.source import CLASS_MODEL, ReplicaClass, ReplicaSo
 from precede.checker.search.deepening import check_deepest_bound, check_with_smaller_bounds, show_progress
 from precede.checker.search.replicas import ReplicaOutcome, build_replica_series, check_replicas
 from precede.checker.support.errors import UsageError
+from precede.checker.support.options import flag_of
 from precede.checker.support.progress import STARTING, ProgressLine, format_progress, text_callback
-from .problem_options import Property
 from .results import Report
-from .validation import flag_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,12 +50,12 @@ class ReplicaOptions:
     workers: int | None = None
 
     @classmethod
-    def from_fields(cls, subject: Program | ReplicaClass, given: Mapping[str, Any]) -> ReplicaOptions:
-        """Build the options from those that the user has set. Raises UsageError for one that would be ignored."""
+    def from_fields(cls, subject: Program | ReplicaClass, given: Mapping[str, Any], options: Any) -> ReplicaOptions:
+        """Build the options from the fields of `options` that are `given`. Raises UsageError for one that is unused."""
         values = {name: value for name, value in given.items() if (name, value) != ("dests", "broadcast")}
         for name in values.keys() - {field.name for field in fields(cls)}:
             hint = "; --reload N saves and loads one" if name in ("crashes", "restarts") else ""
-            raise UsageError(f"{flag_of(name)} cannot be used with a replica{hint}")
+            raise UsageError(f"{flag_of(options, name)} cannot be used with a replica{hint}")
         return cls(subject=subject, **values)
 
     @contextmanager

@@ -6,9 +6,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from precede.checker.programs import Program
+from precede.checker.support.options import (
+    Duration,
+    option,
+    option_like,
+    validate,
+)
 from precede.checker.support.progress import ProgressLine, text_callback
+from .limit_options import LimitOptions
 from .results import Report
-from .validation import Duration, validate
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -17,13 +23,19 @@ class ShrinkOptions:
 
     file: Path
     model: str | Program | None = None
-    property: str | None = None
-    explore_limit: float = 20.0
-    local: bool = False
-    time_limit: float | None = None
+    property: str | None = option(
+        None,
+        "The property to keep violated, or path.py:name for your own.  [default: that of the trace]",
+        metavar="NAME",
+    )
+    explore_limit: float = option(
+        20.0, "The time limit for each exploration of a smaller bound.", Duration(), "SECONDS"
+    )
+    local: bool = option(False, "Only shrink this run; do not explore smaller bounds.")
+    time_limit: float | None = option_like(LimitOptions, "time_limit")
 
     def __post_init__(self) -> None:
-        validate(self, {"explore_limit": Duration(), "time_limit": Duration()})
+        validate(self)
 
 
 def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> Report:

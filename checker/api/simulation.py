@@ -8,11 +8,20 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
+from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.errors import UsageError
+from precede.checker.support.options import (
+    Integer,
+    Number,
+    Section,
+    build_options,
+    option,
+    option_like,
+    validate,
+)
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import library_call
-from .problem_options import AnyModel
-from .validation import Duration, Integer, Number, Rule, build_options, validate
+from .model_check import CheckOptions
 
 if TYPE_CHECKING:
     from precede.checker.simulation.local_runs import SimulationResult
@@ -22,13 +31,6 @@ Load = Literal["unicast", "multicast", "broadcast"]
 Shape = Literal["exponential", "constant", "uniform", "heavy"]
 DestinationCount = Literal["uniform", "half", "binomial", "with-none"]
 SimulatedChannel = Literal["unordered", "fifo"]
-RULES: dict[str, Rule] = {
-    **dict.fromkeys(("processes", "seed", "warmup", "measured"), Integer()),  # `Workload` checks ranges and choices
-    **dict.fromkeys(("interval", "delay", "dependence"), Number()),
-    "runs": Integer(1, 1_000_000),
-    "engine": get_args(SimulationEngine),
-    "answer_limit": Duration(),
-}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -39,27 +41,41 @@ class SimulateOptions:
     """
 
     model: AnyModel | None = None
-    program: str | Path | Sequence[str | Path] | None = None
-    answer_limit: float | None = None
-    engine: SimulationEngine = "model"
-    processes: int = 5
-    load: Load | None = None
-    seed: int = 1
-    runs: int = 1
-    warmup: int = 20
-    measured: int = 100
-    interval: float = 0.1
-    interval_shape: Shape = "exponential"
-    delay: float = 0.1
-    delay_shape: Shape = "exponential"
-    destinations: DestinationCount = "uniform"
-    channel: SimulatedChannel = "unordered"
-    dependence: float | None = None
-    readings: tuple[str, ...] = ()
-    settings: tuple[str, ...] = ()
+    program: str | Path | Sequence[str | Path] | None = option_like(CheckOptions, "program")
+    answer_limit: float | None = option_like(CheckOptions, "answer_limit")
+    engine: SimulationEngine = option(
+        "model",
+        "The Python model, or its compiled kernel where it has one.",
+        get_args(SimulationEngine),
+        section=Section.SEARCH,
+    )
+    processes: int = option_like(ProblemOptions, "processes", 5, help="Number of processes.")
+    load: Load | None = option(
+        None, "Whom messages address.  [default: multicast; for a program broadcast]", get_args(Load)
+    )
+    seed: int = option(1, "Seed of the first run.", Integer(), "S", section=Section.SEARCH)
+    runs: int = option(1, "Runs, with the seeds from --seed on.", Integer(1, 1_000_000), "N", section=Section.SEARCH)
+    warmup: int = option(20, "Copies that each process receives before it is measured.", Integer(), "C")
+    measured: int = option(100, "Copies that are measured.", Integer(), "C")
+    interval: float = option(0.1, "Mean time between a process's sends, in seconds.", Number())
+    interval_shape: Shape = option("exponential", "The distribution of that time.", get_args(Shape))
+    delay: float = option(0.1, "Mean delay, in seconds.", Number())
+    delay_shape: Shape = option("exponential", "The distribution of delays.", get_args(Shape))
+    destinations: DestinationCount = option(
+        "uniform", "The distribution of the number of destinations of a multicast.", get_args(DestinationCount)
+    )
+    channel: SimulatedChannel = option_like(
+        ProblemOptions, "channel", "unordered", rule=get_args(SimulatedChannel), help="What the channels promise."
+    )
+    dependence: float | None = option(
+        None, "Share of sends that depend on the latest event of their process (semantic order).", Number(), "SHARE"
+    )
+    readings: tuple[str, ...] = option_like(ProblemOptions, "readings")
+    settings: tuple[str, ...] = option_like(ProblemOptions, "settings")
 
     def __post_init__(self) -> None:
-        validate(self, RULES)
+        # `Workload` checks these choices, as it does the ranges of the numbers.
+        validate(self, without=("load", "interval_shape", "delay_shape", "destinations", "channel"))
         if (self.model is None) == (self.program is None):
             raise UsageError('give either a model, as in simulate("ks"), or a program, as in program="node a.js"')
 

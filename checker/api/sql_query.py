@@ -8,9 +8,13 @@ from typing import TYPE_CHECKING, Literal, get_args
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.options import (
+    Integer,
+    build_options,
+    option,
+)
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
-from .validation import Integer, build_options, validate
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -27,14 +31,17 @@ class QueryOptions(SparkOptions):
 
     folder: str | Path
     sql: str
-    rows: int = 100
-    csv: str | Path | None = None
-    parquet: str | Path | None = None
-    engine: QueryEngine = "auto"
+    rows: int = option(100, "The most rows to print or write; --parquet always writes all.", Integer(1, 1_000_000), "N")
+    csv: str | Path | None = option(None, "Write the rows as CSV; with -, print only the CSV.", metavar="FILE")
+    parquet: str | Path | None = option(None, "Write all rows as one Parquet file.", metavar="FILE")
+    engine: QueryEngine = option(
+        "auto",
+        "With auto, common queries about a local folder are answered without starting Spark.",
+        get_args(QueryEngine),
+    )
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        validate(self, {"rows": Integer(1, 1_000_000), "engine": get_args(QueryEngine)})
         if not self.sql or not isinstance(self.sql, str):
             raise UsageError("give a query in SQL, such as 'SELECT level, states FROM levels'")
 

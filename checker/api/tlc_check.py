@@ -12,13 +12,25 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict, Unpack, overload
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.core.problem_options import AnyModel, ProblemOptions, Property
 from precede.checker.support.errors import UsageError
+from precede.checker.support.options import (
+    SEED,
+    FilePath,
+    Integer,
+    Section,
+    convert_arguments,
+    flag_of,
+    option,
+    option_like,
+    several,
+    validate,
+)
 from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
 from .jobs import library_call
-from .problem_options import PROBLEM_RULES, AnyModel, ProblemOptions, Property
+from .limit_options import LimitOptions
 from .results import save_trace
-from .validation import SEED, Duration, Integer, Rule, convert_arguments, flag_of, several, validate
 
 if TYPE_CHECKING:
     from precede.checker.analyses.cross_check import CrossCheck
@@ -29,31 +41,48 @@ MAX_DEPTH = 60_000
 """TLC takes no longer runs than 65,535 states."""
 SUPPLIED_SENDS = 3
 """The default bound for a generated or user-written specification, whose states are compared one by one."""
-RULES: dict[str, Rule] = {
-    **PROBLEM_RULES,
-    **dict.fromkeys(("workers", "simulate", "memory_limit"), Integer(1)),
-    "depth": Integer(1, MAX_DEPTH),
-    "seed": SEED,
-    "time_limit": Duration(),
-}
 
 
 @dataclass(frozen=True, kw_only=True)
 class RunOptions:
     """The options that say how TLC runs, for a model as for a specification."""
 
-    workers: int = 1
-    coverage: bool = False
-    simulate: int | None = None
-    depth: int | None = None
-    seed: int | None = None
-    time_limit: float | None = None
-    memory_limit: int | None = None
+    workers: int = option(
+        1,
+        "TLC's worker threads; with one its counterexample is a shortest one. The bundled TLC checks temporal "
+        "properties with one.",
+        Integer(1),
+        "N",
+        section=Section.SEARCH,
+    )
+    coverage: bool = option(False, "Let TLC count how often each action is taken.")
+    simulate: int | None = option(
+        None,
+        "Let TLC take N random walks instead of exploring everything; nothing is compared.",
+        Integer(1),
+        "N",
+        section=Section.SEARCH,
+    )
+    depth: int | None = option(
+        None,
+        f"Steps of a random walk, at most.  [default: {DEFAULT_DEPTH}]",
+        Integer(1, MAX_DEPTH),
+        "D",
+        section=Section.SEARCH,
+    )
+    seed: int | None = option(None, "Seed of --simulate.  [default: 0]", SEED, "S", section=Section.SEARCH)
+    time_limit: float | None = option_like(LimitOptions, "time_limit")
+    memory_limit: int | None = option_like(LimitOptions, "memory_limit", help="Java's heap, such as 2G.")
     trace: str | Path | None = None
-    jar: str | Path | None = None
+    jar: str | Path | None = option(
+        None,
+        "The tla2tools.jar.  [default: TLA2TOOLS_JAR, that of VS Code or the Toolbox, or the bundled one]",
+        FilePath(),
+        "FILE",
+    )
 
     def __post_init__(self) -> None:
-        validate(self, RULES)
+        validate(self)
         for name in ("depth", "seed"):
             if self.simulate is None and getattr(self, name) is not None:
                 raise UsageError(f"--{name} {getattr(self, name)}: it is about --simulate, the random walks")
@@ -63,12 +92,20 @@ class RunOptions:
 class TlcOptions(RunOptions, ProblemOptions):
     """The options of `precede tlc MODEL`. Raises UsageError for a value out of range, or for options that conflict."""
 
-    generate: bool = False
-    spec: str | Path | None = None
-    write_spec: str | Path | None = None
-    states: bool = False
-    temporal: bool = False
-    symmetry: bool = False
+    generate: bool = option(
+        False, "Generate the module from the Python model, as for every model that has none in tla/."
+    )
+    spec: str | Path | None = option(None, "Use this TLA+ module of your own.", FilePath(), "FILE")
+    write_spec: str | Path | None = option(
+        None, "Only write the generated module, its configuration and the modules it extends.", FilePath(), "FOLDER"
+    )
+    states: bool = option(False, "Compare the two sets of states, one by one (small bounds).")
+    temporal: bool = option(
+        False, "Let TLC check the refinement of CausalMulticast, and liveness under fairness, as well."
+    )
+    symmetry: bool = option(
+        False, "Let TLC count states as one if they differ only by a renaming of processes.", section=Section.SEARCH
+    )
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -86,15 +123,34 @@ class SpecOptions(RunOptions):
     """The options of `precede tlc FILE.tla`. Raises UsageError for a value out of range."""
 
     file: str | Path
-    config: str | Path | None = None
-    constant: tuple[str, ...] = ()
-    invariant: tuple[str, ...] = ()
-    properties: tuple[str, ...] = ()
-    deadlock: bool | None = None
-    library: tuple[str | Path, ...] = ()
-    messages: str | None = None
-    sender: str | None = None
-    receiver: str | None = None
+    config: str | Path | None = option(
+        None, "The configuration of FILE.tla.  [default: the one beside it]", FilePath(), "FILE.cfg"
+    )
+    constant: tuple[str, ...] = option(
+        (), "Set a constant of FILE.tla, in place of the configuration's value; may be repeated.", metavar="NAME=VALUE"
+    )
+    invariant: tuple[str, ...] = option(
+        (),
+        "A definition or expression to check in place of the configuration's invariants; may be repeated. "
+        "--property does the same for temporal properties.",
+        metavar="NAME",
+    )
+    properties: tuple[str, ...] = option_like(ProblemOptions, "properties")
+    deadlock: bool | None = option(
+        None, "Whether a deadlock of FILE.tla is a violation.  [default: as in the configuration]"
+    )
+    library: tuple[str | Path, ...] = option(
+        (), "A folder or jar with more modules; may be repeated.", FilePath(), "DIR"
+    )
+    messages: str | None = option(
+        None,
+        "In a TLA+ run: the variables that hold the messages, with commas, or none.  [default: a guess]",
+        metavar="VARIABLE",
+    )
+    sender: str | None = option(
+        None, "The field or tuple position of a message's sender; or index1 or index2 of its queue.", metavar="FIELD"
+    )
+    receiver: str | None = option(None, "The same for its receiver.", metavar="FIELD")
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -125,7 +181,7 @@ def select_options(model: Any, values: Mapping[str, Any]) -> TlcOptions | SpecOp
     for field in fields(other):
         if field.name not in names and values.get(field.name, field.default) != field.default:
             purpose = "a model; a specification has --config and --constant" if file else "a specification, FILE.tla"
-            raise UsageError(f"{flag_of(field.name)} is for {purpose}")
+            raise UsageError(f"{flag_of(other, field.name)} is for {purpose}")
     chosen = {name: value for name, value in values.items() if name in names}
     return SpecOptions(file=file, **chosen) if file else TlcOptions(model=model, **chosen)
 

@@ -7,7 +7,10 @@ from typing import Any
 
 import click
 
-from .options import Seconds, build_problem, json_option, probe_folder, probe_targets, problem_options
+from precede.checker.api.limit_options import LimitOptions
+from precede.checker.support.options import Section
+from .declared_options import declared_option, option_in
+from .options import build_problem, json_option, probe_folder, probe_targets, problem_options
 from .result_output import report
 
 DEFAULT_SENDS = 3
@@ -17,12 +20,19 @@ MAX_SECONDS = 120.0
 
 @click.command()
 @problem_options
-@click.option("--max-states", type=click.IntRange(min=1), default=MAX_STATES, show_default=True, metavar="N",
-              help="Stop each search after N distinct states.")  # fmt: skip
-@click.option("--time-limit", type=Seconds(), default=MAX_SECONDS, show_default=True, metavar="SECONDS",
-              help="Stop each search after this many seconds.")  # fmt: skip
-@click.option("--trace-dir", type=click.Path(path_type=Path), metavar="FOLDER",
-              help="Write every shortest counterexample as a trace into this folder.")  # fmt: skip
+@declared_option(
+    LimitOptions, "max_states", default=MAX_STATES, show_default=True, help="Stop each search after N distinct states."
+)
+@declared_option(
+    LimitOptions, "time_limit", default=MAX_SECONDS, show_default=True, help="Stop each search after this many seconds."
+)
+@option_in(
+    Section.OUTPUT,
+    "--trace-dir",
+    type=click.Path(path_type=Path),
+    metavar="FOLDER",
+    help="Write every shortest counterexample as a trace into this folder.",
+)
 @json_option
 def ablate(
     max_states: int, time_limit: float, trace_dir: Path | None, json_target: str | None, sends: int | None,

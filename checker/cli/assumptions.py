@@ -13,8 +13,8 @@ from precede.checker.api.model_check import CheckOptions
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.files import require_writable, write_text
 from . import completion
-from .options import STDOUT, apply_options, console_for, json_option, probe_targets, write_json
-from .programs import OPTIONS, replica_options
+from .declared_options import apply_options, declared_options
+from .options import STDOUT, console_for, json_option, probe_targets, write_json
 from .result_output import run_and_report
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ assumptions_options = apply_options(
     click.option("--check", is_flag=True, help="Compute the cells and compare them with the stored table."),
     click.option("--write", "target", type=click.Path(path_type=Path), metavar="FILE",
                  help="Compute the cells and update them in the table in FILE."),
-    replica_options,
+    declared_options(CheckOptions, "program", "answer_limit", "replica", "operations", "writers"),
     click.option("--processes", type=int, metavar="N", help="The number of replicas.  [default: 3]"),
     click.option("--property", "properties", multiple=True, metavar="NAME",
                  help="For replicas: Convergence, or path.py:name for your own; may be repeated."),
@@ -35,7 +35,7 @@ assumptions_options = apply_options(
 )  # fmt: skip
 
 
-@click.command(params=[OPTIONS["program"], OPTIONS["answer_limit"]])
+@click.command()
 @assumptions_options
 def assumptions(
     models: tuple[str, ...],

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any
 
 import click
 
-from precede.checker.api.log_audit import Attempt, AuditOptions, EventOrder, LogFormat, run_audit
+from precede.checker.api.log_audit import LOG_FORMATS, AuditOptions, run_audit
 from precede.checker.support.files import write_text
 from precede.checker.support.progress import ProgressLine
-from .options import Seconds, Size, ascii_option, console_for, json_option, probe_targets
+from .declared_options import declared_option, declared_options
+from .options import ascii_option, console_for, json_option, probe_targets
 from .result_output import report
 
 EPILOG = """\b
@@ -45,7 +46,6 @@ Problems, by code:
   clock-skew       clocks contradict --skew         within-skew      too close to tell
   concurrent       sends that may have no order     none-compared    all failed or lack the key
 """
-FORMATS = get_args(LogFormat)
 SECONDS_PER_UNIT = {"": 1.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
 
@@ -58,44 +58,9 @@ def _parse_skew(context: click.Context, parameter: click.Parameter, value: str) 
 
 @click.command(epilog=EPILOG)
 @click.argument("logs", nargs=-1, metavar="LOG...")
-@click.option("--key", metavar="FIELD", help="Only messages with the same value of this field must be in order, across "
-              "all replicas of a consumer group.")  # fmt: skip
-@click.option("--attempt", type=click.Choice(get_args(Attempt)), default=AuditOptions.attempt, show_default=True,
-              help="Which delivery of a message counts.")  # fmt: skip
-@click.option("--skew", default="0", show_default=True, metavar="TIME", callback=_parse_skew,
-              help="How far the clocks of two replicas may differ: 50ms, or seconds.")  # fmt: skip
-@click.option("-v", "--verbose", is_flag=True, help="Also print crowns, and the bytes that algorithms would add.")
-@click.option("--html", metavar="FILE", help="Write one page with the verdict and the violations to step through.")
-@click.option("--follow", is_flag=True, help="Check the log while it is written, and print each violation at once.")
-@click.option("--window", default=AuditOptions.window, show_default=True, metavar="N",
-              help="How many messages --follow remembers.")  # fmt: skip
-@click.option("--model", metavar="NAME", help="Replay the log through this model, such as ks or file.py:Class.")
-@click.option("--reading", "readings", multiple=True, metavar="ID", help="A reading of that model; may be repeated.")
-@click.option("--set", "settings", multiple=True, metavar="NAME=VALUE", help="A parameter of it; may be repeated.")
-@click.option("--send", multiple=True, metavar="WORD,...", help="The log's words for a send.")
-@click.option("--receive", multiple=True, metavar="WORD,...", help="Its words for the arrival of a message.")
-@click.option("--deliver", multiple=True, metavar="WORD,...", help="Its words for the delivery to the application.")
-@click.option("--other", multiple=True, metavar="WORD,...", help="Its words for events that are none of these.")
-@click.option("--field", "fields", multiple=True, metavar="MEANING=NAME", help="The log's field for process, kind, "
-              "message, destinations, sender, channel, partition, clock, time, end, duration, status, instance, "
-              "namespace, service, group, trace, execution or text.")  # fmt: skip
-@click.option("--format", type=click.Choice(FORMATS, case_sensitive=False), metavar="NAME",
-              help=f"{', '.join(FORMATS)}.  [default: the one that explains most lines]")  # fmt: skip
-@click.option("--order", type=click.Choice(get_args(EventOrder)),
-              help="The order of a process's events.  [default: lines]")  # fmt: skip
-@click.option("--out", metavar="DIR", help="Store tables, diagrams and ShiViz logs here; a second run resumes.")
-@click.option("--parser", metavar="REGEX", help="A pattern for one event, with the groups host and clock, or "
-              "kind and message (also host, to, sender, channel, time, event); or the name of a "
-              "known one: chord, broadcast, simpledb, facebook, ewd998.")  # fmt: skip
-@click.option("--delimiter", metavar="REGEX", help="The separator between the executions of a ShiViz log.")
-@click.option("--parse-limit", type=Seconds(), default=AuditOptions.parse_limit, show_default=True, metavar="SECONDS",
-              help="The time limit for one regular expression on one log.")  # fmt: skip
-@click.option("--together", metavar="NAME", help="The execution for all events, of any log, that name none.")
-@click.option("--diagrams", default=AuditOptions.diagrams, show_default=True, metavar="N",
-              help="Diagrams of an execution in --out, at most (0 to 100).")  # fmt: skip
-@click.option("--master", metavar="URL", help="Let Spark read and distribute: local[*], spark://HOST:PORT, "
-              "...  [default: local[*] from 1 GiB of logs on, else one process]")  # fmt: skip
-@click.option("--memory", type=Size(), default="2G", show_default=True, metavar="SIZE", help="Memory of each executor.")
+@declared_options(AuditOptions, without=("skew", "format"))
+@declared_option(AuditOptions, "skew", default="0", callback=_parse_skew)
+@declared_option(AuditOptions, "format", type=click.Choice(LOG_FORMATS, case_sensitive=False))
 @ascii_option
 @json_option
 def audit(json_target: str | None, **values: Any) -> int:

@@ -18,8 +18,9 @@ from precede.checker.core.bounds import CHANNELS, DESTS, Bounds
 from precede.checker.support.errors import HOLDS, EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
 from . import completion
+from .declared_options import Seconds
 from .modes import forward_to, given_parameters, reject_options
-from .options import Seconds, console_for, json_option, probe_targets, write_json
+from .options import console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
     from precede.checker.analyses.benchmark import Measurement, Timing

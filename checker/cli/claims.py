@@ -15,8 +15,9 @@ import click
 
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.files import write_text
+from .declared_options import apply_options
 from .modes import forward_to, given_parameters, reject_options
-from .options import apply_options, console_for, json_option, probe_folder, probe_targets, write_json
+from .options import console_for, json_option, probe_folder, probe_targets, write_json
 
 if TYPE_CHECKING:
     from rich.console import Console

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from precede.checker.core.loading import LoadedModel, load_model
-from precede.checker.core.problem import Problem, build_problem
+from precede.checker.core.problem import Problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.support.progress import STARTING, ProgressLine
 from . import completion
 from .options import console_for, json_option, limit_options, probe_targets, system_options, write_json

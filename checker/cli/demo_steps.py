@@ -10,7 +10,8 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.core.problem import STATE_SEARCH, build_problem
+from precede.checker.core.problem import STATE_SEARCH
+from precede.checker.core.problem_options import build_problem
 from precede.checker.core.result import Result
 from precede.checker.core.trace import write_trace
 from precede.checker.output.viewer import build_document, render_page

@@ -6,6 +6,9 @@ from functools import partial
 
 import click
 
+from precede.checker.support.options import Section
+from .declared_options import SectionOption
+
 ARGUMENTS = "precede.arguments"
 """The key of the whole command line in `Context.meta`."""
 
@@ -42,23 +45,8 @@ COMMAND_GROUPS = {
     },
 }
 
-OPTION_GROUPS = {
-    "Model and properties": "--set --reading --property --program --merge-states --timers --atomic --hint",
-    "Bounds": "--processes --sends --sends-per-process --dests --groups --channel --self --scenario",
-    "Faults": "--duplicate --lose --crash --restart --partial-sends",
-    "Replicas": "--replica --operations --writers --reload",
-    "Search": "--engine --steps --search --runs --walks --seed --fingerprints --symmetry --assume-symmetry "
-    "--workers --simulate --depth",
-    "Measurements": "--sizes --silence",
-    "Reading the log": "--format --parser --delimiter --field --send --receive --deliver --other --order --together",
-    "Spark": "--master --memory",
-    "Limits": "--max-states --time-limit --memory-limit --answer-limit --condition-limit --parse-limit",
-    "Output": "--verbose --trace --open --ascii --json --html --out --trace-dir --traces --help",
-}
-
-
 MAX_UNGROUPED = 15
-"""A command with more options than this lists them in the sections of `OPTION_GROUPS`."""
+"""A command with more options than this lists them under the headings of `Section`."""
 
 
 def improve_help(command: click.Command, name: str) -> None:
@@ -86,11 +74,12 @@ def _write_examples_and_text(
 
 
 def _write_grouped_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-    """Write a section for each group. The options that are in no group are the command's own, and come first."""
-    options = [parameter for parameter in command.get_params(ctx) if isinstance(parameter, click.Option)]
-    left = {max(option.opts, key=len): record for option in options if (record := option.get_help_record(ctx))}
-    groups = {title: [left.pop(f) for f in flags.split() if f in left] for title, flags in OPTION_GROUPS.items()}
-    sections = {"Options": list(left.values()), **groups}
+    """Write a section for each heading. The options without one are the command's own, and come first."""
+    sections: dict[Section, list[tuple[str, str]]] = {section: [] for section in Section}
+    for parameter in command.get_params(ctx):
+        if isinstance(parameter, click.Option) and (record := parameter.get_help_record(ctx)):
+            fallback = Section.OUTPUT if "--help" in parameter.opts else Section.OWN
+            sections[parameter.section if isinstance(parameter, SectionOption) else fallback].append(record)
     for title, records in sections.items():
         if records:
             with formatter.section(title):

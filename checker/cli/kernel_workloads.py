@@ -108,7 +108,7 @@ def exercise_reduction() -> None:
     """Call the kernels of partial-order reduction, which `check` uses only for large problems."""
     import numpy as np
 
-    from precede.checker.core.problem import build_problem
+    from precede.checker.core.problem_options import build_problem
     from precede.checker.search.explicit.explore import explore
     from precede.checker.search.explicit.input_sequences import list_exits
 

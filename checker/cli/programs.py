@@ -9,37 +9,14 @@ from typing import Any
 
 import click
 
+from precede.checker.api.model_check import CheckOptions
 from precede.checker.replicas.scripts import WRAPPERS, build_wrapper
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import write_text
-from .options import Seconds, apply_options, trace_file
+from .declared_options import declared_options
+from .options import trace_file
 
-OPTIONS = {
-    "program": click.Option(["--program"], metavar="COMMAND",
-                            help='A program in any language in place of a model, such as "node node.js". It answers '
-                            "each line of JSON with one line; `precede node --help` says how."),
-    "answer_limit": click.Option(["--answer-limit"], type=Seconds(), metavar="SECONDS",
-                                 help="How long to wait for one answer of the program.  [default: 5]"),
-    "merge_states": click.Option(["--merge-states"], is_flag=True,
-                                 help='Count states as one when the program reports the same "state" in them. Faster, '
-                                 "but an incomplete state can hide bugs."),
-    "timers": click.Option(["--timers"], type=int, metavar="N",
-                           help="How often the program's timer may fire until its process sends or delivers a new "
-                           "message, and how often its clock may jump.  [default: 1]"),
-    "atomic": click.Option(["--atomic"], is_flag=True,
-                           help="The messages that the program delivers in one answer are a set, in no order."),
-}  # fmt: skip
-replica_options = apply_options(
-    click.option("--replica", metavar="FILE:CLASS",
-                 help="A replica class in Python or JavaScript, in place of a model; see `precede node`."),
-    click.option("--operations", multiple=True, metavar="NAMES",
-                 help="The kinds of operations to try, such as set,delete; --sends bounds their number (by default "
-                 "3).  [default: all]"),
-    click.option("--writers", type=int, metavar="N", help="How many of the replicas make operations.  [default: 2]"),
-)  # fmt: skip
-reload_option = click.option(
-    "--reload", "reloads", type=int, default=0, metavar="N", help="Save and load replicas up to N times, at any moment."
-)
+PROGRAM_FIELDS = ("program", "merge_states", "timers", "atomic", "answer_limit")
 EXAMPLES = {
     "python": "node.py",
     "javascript": "node.js",
@@ -51,7 +28,7 @@ EXAMPLES = {
 
 
 def program_options(*more: str) -> Callable[[click.Command], click.Command]:
-    """Add --program, --answer-limit and `more` of OPTIONS to a command, which then takes a program or a model."""
+    """Add --program, --answer-limit and `more` of `PROGRAM_FIELDS`: the command then takes a program or a model."""
 
     def decorate(command: click.Command) -> click.Command:
         callback = command.callback
@@ -69,8 +46,7 @@ def program_options(*more: str) -> Callable[[click.Command], click.Command]:
             assert callback is not None
             return callback(model=model, program=program, **values)
 
-        index = command.params.index(parameter) + 1
-        command.params[index:index] = [OPTIONS[name] for name in ("program", *more, "answer_limit")]
+        declared_options(CheckOptions, "program", *more, "answer_limit")(command)
         command.callback = require_one_subject
         return command
 

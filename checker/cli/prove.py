@@ -7,56 +7,32 @@ from typing import Any
 
 import click
 
-from precede.checker.api.proof import MAX_SEEDS, ProveOptions, run_proof, save_conditions
-from precede.checker.core.bounds import CHANNELS, DESTS
+from precede.checker.api.proof import ProveOptions, run_proof, save_conditions
 from precede.checker.support.errors import UsageError
+from precede.checker.support.options import Section
 from precede.checker.support.progress import ProgressLine
 from .check import parse_check
+from .declared_options import Seconds, apply_options, declared_options, option_in
 from .modes import reject_options
 from .options import (
-    Seconds,
-    apply_options,
     console_for,
     json_option,
     probe_folder,
     probe_targets,
     run_options,
-    time_limit_option,
 )
 from .result_output import report
 
 prove_options = apply_options(
     click.argument("ids", nargs=-1, metavar="[MODEL | CLAIM...]"),
-    click.option("--dests", type=click.Choice([dests for dests in DESTS if dests != "groups"]),
-                 help="Whom a message may address.  [default: the widest load of the model]"),
-    click.option("--channel", type=click.Choice(CHANNELS),
-                 help="What the channels promise.  [default: the weakest that the model is made for]"),
-    click.option("--reading", "readings", multiple=True, metavar="ID",
-                 help="A reading, such as RST-2c; may be repeated."),
-    click.option("--set", "settings", multiple=True, metavar="NAME=VALUE", help="A parameter of the model."),
-    click.option("--property", "properties", multiple=True, metavar="NAME",
-                 help="A property to prove besides CausalOrder, or path.py:name for your own; may be repeated.  "
-                 "[default: what the model claims]"),
-    click.option("--hint", "hints", multiple=True, metavar="PATH.py:NAME",
-                 help="A property of states or packets that the invariant may use; may be repeated."),
-    click.option("--processes", default=ProveOptions.processes, show_default=True, metavar="N",
-                 help="Processes of the runs that are explored before and after the proof."),
-    click.option("--sends", default=ProveOptions.sends, show_default=True, metavar="T",
-                 help="Sends in these runs, at most."),
-    click.option("--effort", default=ProveOptions.effort, show_default=True, metavar="N",
-                 help="Multiply the resource limits by N before the result is open."),
-    time_limit_option,
+    declared_options(ProveOptions),
     run_options,
-    click.option("--seeds", type=click.IntRange(1, MAX_SEEDS), default=ProveOptions.seeds, show_default=True,
-                 metavar="N", help="Run Z3 with N seeds. For a claim, each must prove every verification condition."),
-    click.option("--condition-limit", type=Seconds(), default=30.0, show_default=True, metavar="SECONDS",
-                 help="For claims: the time limit for each verification condition and seed; then it is open."),
-    click.option("--traces", "folder", type=click.Path(path_type=Path), metavar="FOLDER",
-                 help="For claims: write each counterexample into this folder, as the trace ID.json."),
+    option_in(Section.LIMITS, "--condition-limit", type=Seconds(), default=30.0, show_default=True, metavar="SECONDS",
+              help="For claims: the time limit for each verification condition and seed; then it is open."),
+    option_in(Section.OUTPUT, "--traces", "folder", type=click.Path(path_type=Path), metavar="FOLDER",
+              help="For claims: write each counterexample into this folder, as the trace ID.json."),
     click.option("--formulas", is_flag=True,
                  help="For claims: also print the goals and the invariants as Z3 gets them."),
-    click.option("--smt2", metavar="DIR",
-                 help="Write each verification condition into this folder, as an SMT-LIB file."),
     json_option,
 )  # fmt: skip
 

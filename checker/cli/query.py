@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, get_args
+from typing import Any
 
 import click
 
-from precede.checker.api.sql_query import QueryEngine, QueryOptions, run_query
+from precede.checker.api.sql_query import QueryOptions, run_query
 from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.progress import ProgressLine
-from .explore import spark_options
+from .declared_options import declared_options
 from .options import STDOUT, json_option, probe_targets, write_json
 from .result_output import report
 
@@ -18,14 +18,8 @@ from .result_output import report
 @click.argument("folder", metavar="DIR")
 @click.argument("sql", metavar="SQL", required=False)
 @click.option("--tables", is_flag=True, help="Only list the tables and their columns.")
-@click.option("--rows", default=QueryOptions.rows, show_default=True, metavar="N",
-              help="The most rows to print or write; --parquet always writes all.")  # fmt: skip
-@click.option("--csv", metavar="FILE", help="Write the rows as CSV; with -, print only the CSV.")
-@click.option("--parquet", metavar="FILE", help="Write all rows as one Parquet file.")
-@click.option("--engine", type=click.Choice(get_args(QueryEngine)), default=QueryOptions.engine, show_default=True,
-              help="With auto, common queries about a local folder are answered without starting Spark.")  # fmt: skip
+@declared_options(QueryOptions)
 @json_option
-@spark_options
 def query(tables: bool, csv: str | None, json_target: str | None, **values: Any) -> int:
     """Run a query in Spark's SQL on the exploration in DIR; nothing there is changed.
 

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
 from precede.checker.api.results import Report, save_trace
-from precede.checker.api.validation import Options
 from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, PrecedeError
+from precede.checker.support.options import Options
 from precede.checker.support.progress import ProgressLine
 from .options import console_for, probe_targets, write_json
 from .page_opening import is_open_requested, open_run, page_command

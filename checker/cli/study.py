@@ -13,20 +13,18 @@ from typing import TYPE_CHECKING, Any, get_args
 
 import click
 
+from precede.checker.api.jobs import SparkOptions
 from precede.checker.api.simulation import (
-    DestinationCount,
     Load,
-    Shape,
-    SimulatedChannel,
     SimulateOptions,
-    SimulationEngine,
     run_simulation,
 )
 from precede.checker.spark.storage import StoragePath, parse_storage_path
 from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.progress import ProgressLine
 from . import completion
-from .options import STDOUT, Size, apply_options, json_option, probe_targets, write_json
+from .declared_options import apply_options, declared_options
+from .options import STDOUT, json_option, model_argument, probe_targets, write_json
 from .programs import program_options
 from .result_output import report
 
@@ -77,8 +75,7 @@ def _build_study_command(name: str) -> click.Command:
         click.option("--full", is_flag=True, help=JANG_FULL_HELP if name == "jang" else OTHER_FULL_HELP),
         click.option("--scale", type=float, metavar="F", help="The share of the paper's size.  [default: 0.02]"),
         click.option("--seeds", type=int, metavar="N", help="Runs of each point.  [default: 3, with --full 5]"),
-        click.option("--master", metavar="URL", help="Where Spark runs.  [default: as spark-submit says, or local[*]]"),
-        click.option("--memory", type=Size(), default="2G", show_default=True, metavar="SIZE", help="Spark's memory."),
+        declared_options(SparkOptions),
         *([BASE_ONLY] if name == "jang" else []),
     )
     return click.command(name, help=STUDIES[name])(apply_options(*options)(run))
@@ -155,18 +152,6 @@ def columns() -> None:
         make_console().print(line)
 
 
-workload_options = apply_options(
-    click.option("--interval", default=SimulateOptions.interval, show_default=True,
-                 help="Mean time between sends, in seconds."),
-    *(click.option(flag, type=click.Choice(get_args(Shape)), default=SimulateOptions.delay_shape, show_default=True)
-      for flag in ("--interval-shape", "--delay-shape")),
-    click.option("--destinations", type=click.Choice(get_args(DestinationCount)), default=SimulateOptions.destinations,
-                 show_default=True, help="The distribution of the number of destinations of a multicast."),
-    click.option("--dependence", type=float, metavar="SHARE",
-                 help="Share of sends that depend on the latest event of their process (semantic order)."),
-)  # fmt: skip
-
-
 @study.command()
 @click.option("--processes", default="10,20,30,40,50", show_default=True, metavar="N,N...", help="Process counts.")
 @click.option("--deliveries", type=click.IntRange(min=100), default=20_000, show_default=True, metavar="D",
@@ -198,34 +183,11 @@ def throughput(processes: str, deliveries: int, algorithms: str | None, json_tar
     write_json(json_target, THROUGHPUT.document(measured=[each._asdict() for each in measured]))
 
 
-simulate_options = apply_options(
-    click.argument("model", shell_complete=completion.models),
-    click.option("--engine", type=click.Choice(get_args(SimulationEngine)), default=SimulateOptions.engine,
-                 show_default=True, help="The Python model, or its compiled kernel where it has one."),
-    click.option("--processes", default=SimulateOptions.processes, show_default=True, metavar="N"),
-    click.option("--load", type=click.Choice(get_args(Load)),
-                 help="Whom messages address.  [default: multicast; for a program broadcast]"),
-    click.option("--seed", default=SimulateOptions.seed, show_default=True, metavar="S"),
-    click.option("--runs", default=SimulateOptions.runs, show_default=True, metavar="N",
-                 help="Runs, with the seeds from --seed on."),
-    click.option("--warmup", default=SimulateOptions.warmup, show_default=True, metavar="C",
-                 help="Copies that each process receives before it is measured."),
-    click.option("--measured", default=SimulateOptions.measured, show_default=True, metavar="C",
-                 help="Copies that are measured."),
-    click.option("--delay", default=SimulateOptions.delay, show_default=True, help="Mean delay, in seconds."),
-    workload_options,
-    click.option("--channel", type=click.Choice(get_args(SimulatedChannel)), default=SimulateOptions.channel,
-                 show_default=True),
-    click.option("--reading", "readings", multiple=True, shell_complete=completion.readings, metavar="ID",
-                 help="A reading of the model; may be repeated."),
-    click.option("--set", "settings", multiple=True, metavar="NAME=VALUE", help="A parameter, such as K=5."),
-    json_option,
-)  # fmt: skip
-
-
 @program_options()
 @study.command()
-@simulate_options
+@model_argument
+@declared_options(SimulateOptions, without=("program", "answer_limit"))
+@json_option
 def simulate(json_target: str | None, **values: Any) -> int:
     """Simulate MODEL, built-in or path.py:Class, or a program under a workload.
 
@@ -277,7 +239,7 @@ class LoggedProgress(ProgressLine):
 @click.option("--warmup", type=int, metavar="C",
               help="Copies per process before the measurement.  [default: 30, and those of 15 delays]")  # fmt: skip
 @click.option("--measured", type=int, metavar="C", help="Measured copies per process.  [default: 3,000 or more in all]")
-@workload_options
+@declared_options(SimulateOptions, "interval", "interval_shape", "delay_shape", "destinations", "dependence")
 @click.option("--engine", type=click.Choice(["auto", "model"]), default="auto", show_default=True,
               help="model: run the Python model even where a compiled form exists.")  # fmt: skip
 @click.option("--verbose", is_flag=True, help="Also print the 99th percentile of latency, and processor time per copy.")

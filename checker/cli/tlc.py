@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from precede.checker.api.tlc_check import (
-    DEFAULT_DEPTH,
     SpecOptions,
     TlcOptions,
     run_cross_check,
@@ -18,15 +17,13 @@ from precede.checker.api.tlc_check import (
 )
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
+from .declared_options import apply_options, declared_option, declared_options
 from .help_pages import improve_help
 from .options import (
-    Size,
-    apply_options,
     console_for,
     json_option,
-    message_options,
+    model_argument,
     probe_targets,
-    problem_options,
     run_options,
     time_limit_option,
     write_json,
@@ -36,49 +33,16 @@ from .result_output import run_and_report
 if TYPE_CHECKING:
     from precede.checker.tlc.manifest_runs import EntryResult
 
-jar_option = click.option("--jar", type=click.Path(path_type=Path), metavar="FILE",
-                          help="The tla2tools.jar.  [default: TLA2TOOLS_JAR, that of VS Code or the Toolbox, or the "
-                               "bundled one]")  # fmt: skip
+jar_option = declared_option(TlcOptions, "jar")
 tlc_options = apply_options(
-    click.option("--config", type=click.Path(path_type=Path), metavar="FILE.cfg",
-                 help="The configuration of FILE.tla.  [default: the one beside it]"),
-    click.option("--constant", multiple=True, metavar="NAME=VALUE",
-                 help="Set a constant of FILE.tla, in place of the configuration's value; may be repeated."),
-    click.option("--invariant", multiple=True, metavar="NAME",
-                 help="A definition or expression to check in place of the configuration's invariants; may be "
-                      "repeated. --property does the same for temporal properties."),
-    click.option("--deadlock/--no-deadlock", default=None,
-                 help="Whether a deadlock of FILE.tla is a violation.  [default: as in the configuration]"),
-    click.option("--library", multiple=True, type=click.Path(path_type=Path), metavar="DIR",
-                 help="A folder or jar with more modules; may be repeated."),
-    message_options,
-    jar_option,
+    model_argument,
+    declared_options(SpecOptions, "config", "constant", "invariant", "library", "messages", "sender", "receiver"),
+    declared_option(SpecOptions, "deadlock", flag="--deadlock/--no-deadlock", default=None),
+    declared_options(TlcOptions, without=("scenario",)),
+    declared_option(TlcOptions, "scenario", hidden=True),  # accepted only to say why TLC cannot follow one
     click.option("--which", is_flag=True, expose_value=False, help="Only print the path and the version of TLC."),
-    problem_options,
-    click.option("--generate", is_flag=True,
-                 help="Generate the module from the Python model, as for every model that has none in tla/."),
-    click.option("--spec", type=click.Path(path_type=Path), metavar="FILE", help="Use this TLA+ module of your own."),
-    click.option("--write-spec", type=click.Path(path_type=Path), metavar="FOLDER",
-                 help="Only write the generated module, its configuration and the modules it extends."),
     click.option("--all", is_flag=True, expose_value=False,
                  help="No MODEL, but all runs of tla/manifest.toml, or those named: see `precede tlc --all --help`."),
-    click.option("--scenario", type=click.Path(path_type=Path), hidden=True),
-    click.option("--workers", default=TlcOptions.workers, show_default=True, metavar="N",
-                 help="TLC's worker threads; with one its counterexample is a shortest one. The bundled TLC checks "
-                      "temporal properties with one."),
-    click.option("--states", is_flag=True, help="Compare the two sets of states, one by one (small bounds)."),
-    click.option("--temporal", is_flag=True,
-                 help="Let TLC check the refinement of CausalMulticast, and liveness under fairness, as well."),
-    click.option("--symmetry", is_flag=True,
-                 help="Let TLC count states as one if they differ only by a renaming of processes."),
-    click.option("--coverage", is_flag=True, help="Let TLC count how often each action is taken."),
-    click.option("--simulate", type=int, metavar="N",
-                 help="Let TLC take N random walks instead of exploring everything; nothing is compared."),
-    click.option("--depth", type=int, metavar="D",
-                 help=f"Steps of a random walk, at most.  [default: {DEFAULT_DEPTH}]"),
-    click.option("--seed", type=int, metavar="S", help="Seed of --simulate.  [default: 0]"),
-    time_limit_option,
-    click.option("--memory-limit", type=Size(), metavar="SIZE", help="Java's heap, such as 2G."),
     run_options,
     json_option,
 )  # fmt: skip

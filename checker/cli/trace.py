@@ -9,20 +9,20 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from precede.checker.api.shrinking import ShrinkOptions, run_shrink
+from precede.checker.api.tlc_check import SpecOptions
 from precede.checker.core.loading import LoadedModel, load_model
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace.values import printable
 from precede.checker.programs import Program
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.progress import ProgressLine, counted
+from .declared_options import declared_options
 from .options import (
     STDOUT,
-    Seconds,
     ascii_option,
     console_for,
     json_option,
-    message_options,
     model_option,
     probe_targets,
     system_options,
@@ -40,6 +40,8 @@ if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.output.viewer.replay import ModelSource
     from precede.checker.tlc.tla_trace import TlaTrace
+
+message_options = declared_options(SpecOptions, "messages", "sender", "receiver")
 
 
 @click.group()
@@ -172,13 +174,7 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
 @trace_file
 @click.option("-o", "--output", required=True, metavar="OUT", help="The trace file to write.")
 @model_option
-@click.option("--property", "property", metavar="NAME",
-              help="The property to keep violated, or path.py:name for your own.  "
-                   "[default: that of the trace]")  # fmt: skip
-@click.option("--explore-limit", type=Seconds(), default=ShrinkOptions.explore_limit, show_default=True,
-              metavar="SECONDS", help="The time limit for each exploration of a smaller bound.")  # fmt: skip
-@click.option("--local", is_flag=True, help="Only shrink this run; do not explore smaller bounds.")
-@time_limit_option
+@declared_options(ShrinkOptions)
 @json_option
 def shrink(output: str, json_target: str | None, **values: Any) -> int:
     """Make a violating run smaller, and keep it violating the same property.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, fields
 from itertools import combinations
 from typing import Any, ClassVar, Literal, get_args
 
@@ -121,10 +121,12 @@ class Bounds:
 
     def as_json(self) -> dict[str, Any]:
         """Return the bounds in the JSON form of results and traces."""
-        fields = asdict(self) | {"groups": [sorted(group) for group in self.groups]}
-        if not self.partial_sends:  # as in the files and folders that are older than this field
-            del fields["partial_sends"]
-        return fields
+        values = asdict(self) | {"groups": [sorted(group) for group in self.groups]}
+        return {name: value for name, value in values.items() if value or name not in BOUND_FLAGS}
+
+
+BOUND_FLAGS = tuple(field.name for field in fields(Bounds) if field.default is False)
+"""The Boolean bounds. JSON has them only if they are true, as in the files and folders that are older than they are."""
 
 
 def describe_send_atomicity(bounds: Bounds) -> str:

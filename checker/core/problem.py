@@ -1,18 +1,14 @@
-"""A verification problem: a model, bounds, properties and search options, built from command-line options."""
+"""A verification problem: a model, bounds, properties and search options."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
-from pathlib import Path
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from precede.checker.support.errors import UsageError
 from .bounds import Bounds
-from .loading.model_options import parse_process_sets
 
 if TYPE_CHECKING:
-    from precede.models import Model
     from .limits import Limits
     from .model_calls import ModelCalls
     from .properties import UserProperty
@@ -93,85 +89,3 @@ class Problem:
         if calls.delivers_stored and self.scenario is not None and self.scenario.arrivals:
             notes.append("the scenario's order of arrival does not cover messages inside control information")
         return tuple(notes)
-
-
-def build_problem(
-    model: str | type[Model] | Model,
-    processes: int | None = None,
-    sends: int | None = None,
-    sends_per_process: int | None = None,
-    dests: str | None = None,
-    groups: str | None = None,
-    channel: str | None = None,
-    self_addressed: str = "forbidden",
-    duplicates: int = 0,
-    losses: int = 0,
-    crashes: int = 0,
-    restarts: int = 0,
-    settings: Sequence[str] = (),
-    readings: Sequence[str] = (),
-    properties: Sequence[str | Callable[..., bool]] = (),
-    scenario: Path | None = None,
-    partial_sends: bool = False,
-) -> Problem:
-    """Build the problem that the options of `precede check` describe; omitted options get their defaults.
-
-    A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
-    Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
-    """
-    from .external import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, ExternalProgram
-    from .loading import load_model
-    from .model_calls import ModelCalls
-    from .properties import select_properties
-
-    if partial_sends and not crashes:
-        raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
-    loaded = load_model(model, readings, settings)
-    script = None
-    if scenario is not None:
-        from .scenario import load_scenario, scripted_bounds
-
-        fixed = {"--processes": processes, "--sends": sends, "--sends-per-process": sends_per_process, "--dests": dests}
-        for option, value in fixed.items():
-            if value is not None:
-                raise UsageError(
-                    f"{option} and --scenario exclude each other: the scenario says who sends what to whom"
-                )
-        script = load_scenario(scenario)
-    faulty = any((duplicates, losses, crashes, restarts))
-    selected = select_properties(properties, loaded.model, loaded.name, faulty=faulty)
-    if "TotalOrder" in selected and script is None:
-        sends = TOTAL_ORDER_SENDS if sends is None else sends
-        processes = TOTAL_ORDER_PROCESSES if processes is None and self_addressed == "forbidden" else processes
-    bounds = Bounds(
-        processes=DEFAULT_PROCESSES if processes is None else processes,
-        sends=DEFAULT_SENDS if sends is None else sends,
-        sends_per_process=sends_per_process,
-        dests=dests or ("groups" if groups else loaded.model.load),
-        channel=channel or loaded.model.channel,
-        self_addressed=self_addressed,
-        groups=parse_process_sets(groups, f"--groups {groups}") if groups else (),
-        duplicates=duplicates,
-        losses=losses,
-        crashes=crashes,
-        restarts=restarts,
-        partial_sends=bool(partial_sends),
-    )
-    if bounds.groups and "groups" in loaded.model.parameters() and "groups" not in loaded.settings:
-        return build_problem(
-            model, processes, sends, sends_per_process, dests, groups, channel, self_addressed, duplicates, losses,
-            crashes, restarts, (*settings, f"groups={groups}"), readings, properties, scenario, partial_sends,
-        )  # fmt: skip
-    if isinstance(loaded.model, ExternalProgram) and loaded.model.is_maelstrom(bounds.processes):
-        selected = selected if properties else MAELSTROM_PROPERTIES
-        own_copy = "network" if self_addressed == "forbidden" and script is None else self_addressed  # it is in `read`
-        bounds = replace(bounds, sends=MAELSTROM_SENDS if sends is None else sends, self_addressed=own_copy)
-    if script is not None:
-        bounds = scripted_bounds(script, bounds)
-    problem = Problem(ModelCalls(loaded, bounds), bounds, selected, script)
-    if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts():
-        raise UsageError(
-            "--property Minimality: the model does not say what its control information asserts (state_facts, "
-            "packet_facts), so there is nothing to check"
-        )
-    return problem

@@ -11,7 +11,7 @@ import pytest
 from click.shell_completion import ShellComplete
 
 from precede.checker.cli import cli, run
-from precede.checker.cli.help_pages import COMMAND_GROUPS, OPTION_GROUPS
+from precede.checker.cli.help_pages import COMMAND_GROUPS
 from precede.models.catalog import CLASSES
 
 VOLATILE_FIELDS = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
@@ -71,10 +71,16 @@ def test_prove_accepts_every_channel_that_the_function_accepts(capsys):
 
 def test_the_help_of_check_lists_every_option_in_one_group(capsys):
     flags = [each.opts[-1] for each in cli.commands["check"].params if each.name != "model"]
-    grouped = [flag for flag in " ".join(OPTION_GROUPS.values()).split() if flag in (*flags, "--help")]
-    assert sorted(grouped) == sorted([*flags, "--help"])
     _, sections = run_and_capture("check --help", capsys)[1].split("Model and properties:")
-    assert re.findall(r"^  (?:-\w, )?(--[a-z-]+)", sections, re.MULTILINE) == grouped
+    assert sorted(re.findall(r"^  (?:-\w, )?(--[a-z-]+)", sections, re.MULTILINE)) == sorted([*flags, "--help"])
+    faults = sections.partition("Faults:")[2].partition("Replicas:")[0]
+    assert re.findall(r"^  (--[a-z-]+)", faults, re.MULTILINE) == [
+        "--duplicate",
+        "--lose",
+        "--crash",
+        "--restart",
+        "--partial-sends",
+    ]
 
 
 @pytest.mark.sweep

@@ -10,7 +10,7 @@ from itertools import product
 
 import pytest
 
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.ghost_counters import axioms
 from precede.checker.prover.invariants.ghost_counters.conditions import GhostCondition, GhostConditions
 from precede.checker.prover.invariants.ghost_counters.sampling import KNOWN, PACKETS, GhostObserver

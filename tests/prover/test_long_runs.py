@@ -20,7 +20,7 @@ import pytest
 from precede import prove
 from precede.checker.core import stuck_calls
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.core.semantics import Run
 from precede.checker.prover import long_runs
 from precede.checker.prover.invariants import theorem

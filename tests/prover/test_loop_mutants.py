@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 import pytest
 
 from precede import check, prove
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.network.conditions import NetworkConditions
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.values import Unsupported

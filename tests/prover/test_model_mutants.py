@@ -14,7 +14,7 @@ from functools import cache
 import pytest
 
 from precede import check, prove
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.base.conditions import DirectConditions
 from precede.checker.prover.invariants.network.conditions import NetworkConditions

@@ -8,7 +8,7 @@ from itertools import product
 
 import pytest
 
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.base.axioms import CLOCK, COUNT_TO
 from precede.checker.prover.invariants.network import axioms
 from precede.checker.prover.invariants.network.conditions import NetworkConditions

@@ -10,7 +10,7 @@ import inspect
 import pytest
 
 from precede import prove
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.network import sampling
 from precede.checker.prover.invariants.network.conditions import LOOP_TERMINATES, NONE_DELIVERABLE

@@ -9,7 +9,7 @@ must be "open": neither proved nor refuted.
 import pytest
 
 from precede import prove
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base.candidates import Conjunct
 from precede.checker.prover.invariants.base.conditions import SYSTEM

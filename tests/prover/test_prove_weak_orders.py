@@ -9,7 +9,7 @@ verdict "open" means neither proved nor refuted.
 import pytest
 
 from precede import prove
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.strategies import choose_strategies

@@ -9,7 +9,7 @@ from collections import Counter
 import pytest
 
 from precede import check, prove
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.ghost_counters.conditions import GhostConditions
 from precede.checker.prover.symexec.prompt_protocol import translate_prompt
 from precede.checker.prover.symexec.values import Unsupported

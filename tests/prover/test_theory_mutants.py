@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import pytest
 
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base.conditions import DirectConditions
 from precede.checker.prover.invariants.base.event_clocks import EventClockStrategy, EventConditions

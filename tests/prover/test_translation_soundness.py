@@ -14,7 +14,7 @@ from random import Random
 import pytest
 
 from precede.checker.core.loading import load_model
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants.base.user_properties import translate_property
 from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.solver import is_valid

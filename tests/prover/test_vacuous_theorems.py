@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from precede import prove
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.models import Model, Packet, Step
 

@@ -14,7 +14,7 @@ from random import Random
 
 import pytest
 
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.prover.invariants.base import axioms as clock_axioms

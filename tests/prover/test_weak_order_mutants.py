@@ -12,7 +12,7 @@ from functools import cache
 import pytest
 
 from precede import check
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.outcome import Outcome

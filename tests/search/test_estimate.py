@@ -17,7 +17,7 @@ import pytest
 
 from precede.checker import programs
 from precede.checker.cli import run
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.search import estimate, speed_meter
 from precede.checker.search.estimate import (
     COSTS,

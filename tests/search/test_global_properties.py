@@ -11,7 +11,7 @@ from dataclasses import replace
 import pytest
 
 from precede import check
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.violations import is_violated_in_state

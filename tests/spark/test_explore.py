@@ -20,7 +20,7 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
-from precede.checker.core.problem import build_problem
+from precede.checker.core.problem_options import build_problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.search.explicit import Limits
 from precede.checker.spark.explore import exploration, search, shuffle

@@ -10,7 +10,7 @@ from typing import Any
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.formats import TRACE
 from precede.models import Message
-from ..bounds import MAX_FAULTS, MAX_OPERATIONS, Bounds, ReplicaBounds
+from ..bounds import BOUND_FLAGS, MAX_FAULTS, MAX_OPERATIONS, Bounds, ReplicaBounds
 from ..causal_past import MessageId
 from ..external import BATCH_RULES, MAX_TIMERS, Exchange, Recording
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
@@ -66,11 +66,12 @@ def parse_trace(document: object) -> Trace:
 
 def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
     processes = fields.integer("processes", 2, 62)
-    faults: dict[str, int] = {}
+    faults: dict[str, Any] = {}
     groups: tuple[frozenset[int], ...] = ()
     if not is_version_1:
         faults = {name: fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")}
         groups = tuple(map(frozenset, fields.lists_of_integers("groups", MAX_GROUPS, 1, processes)))
+    faults |= {name: fields.boolean(name) for name in BOUND_FLAGS if name in fields.names()}
     replica: dict[str, Any] = {}
     if "operations" in fields.names():
         replica["operations"] = tuple(map(printable, fields.strings("operations", MAX_OPERATIONS)))
@@ -84,7 +85,6 @@ def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
             channel=fields.string("channel"),
             self_addressed=fields.string("self_addressed"),
             groups=groups,
-            partial_sends="partial_sends" in fields.names() and fields.boolean("partial_sends"),
             **faults,
             **replica,
         )

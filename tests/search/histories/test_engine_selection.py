@@ -11,7 +11,8 @@ from dataclasses import replace
 
 import pytest
 
-from precede.checker.core.problem import STATE_SEARCH, SearchOptions, build_problem
+from precede.checker.core.problem import STATE_SEARCH, SearchOptions
+from precede.checker.core.problem_options import build_problem
 from precede.checker.search import dispatch
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits

@@ -1,0 +1,223 @@
+"""`ProblemOptions`: the model, bounds and properties that `check`, `explore` and `tlc` share, and their defaults."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, fields, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from precede.checker.support.errors import UsageError
+from precede.checker.support.options import FilePath, Integer, Section, as_settings, flag_of, option
+from precede.models import Model
+from .bounds import BOUND_FLAGS, CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds, Channel, Dests, SelfAddressed
+from .loading.model_options import parse_process_sets
+from .problem import DEFAULT_PROCESSES, DEFAULT_SENDS, TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS, Problem
+
+if TYPE_CHECKING:
+    from .properties import UserProperty
+    from .scenario import Scenario
+
+Property = str | Callable[..., bool]
+AnyModel = str | Path | type[Model] | Model
+"""A built-in name, "path/to/file.py:Class" as a string or Path, a class or an instance."""
+
+
+def _as_optional_path(path: str | Path | None) -> Path | None:
+    return None if path is None else Path(path)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProblemOptions:
+    """The options that describe a verification problem. None selects the model's default.
+
+    A field whose name `Bounds` also has is passed on to it, and `Bounds` checks its range.
+    """
+
+    model: AnyModel
+    processes: int | None = option(
+        None,
+        f"Number of processes.  [default: {DEFAULT_PROCESSES}; for TotalOrder without --self 4]",
+        Integer(),
+        "N",
+        section=Section.BOUNDS,
+    )
+    sends: int | None = option(
+        None,
+        f"Sends in the whole run, at most.  [default: {DEFAULT_SENDS}; for TotalOrder 2]",
+        Integer(),
+        "T",
+        section=Section.BOUNDS,
+    )
+    sends_per_process: int | None = option(
+        None, "Sends of each process, at most.", Integer(), "S", section=Section.BOUNDS
+    )
+    dests: Dests | None = option(
+        None,
+        "Whom a message may address.  [default: the widest that the model supports]",
+        DESTS,
+        section=Section.BOUNDS,
+    )
+    groups: str | None = option(
+        None, "The groups for --dests groups, such as '1,2;2,3'.", metavar="SETS", section=Section.BOUNDS
+    )
+    channel: Channel | None = option(
+        None,
+        "What the channels promise.  [default: the weakest that the model is made for]",
+        CHANNELS,
+        section=Section.BOUNDS,
+    )
+    self_addressed: SelfAddressed = option(
+        "forbidden",
+        "Messages to oneself: forbidden, sent through the network, or delivered within the send.",
+        SELF_ADDRESSING_MODES,
+        section=Section.BOUNDS,
+        keyword="self",
+    )
+    duplicates: int = option(
+        0, "Duplicate up to N packets.", Integer(), "N", section=Section.FAULTS, keyword="duplicate"
+    )
+    losses: int = option(0, "Lose up to N packets.", Integer(), "N", section=Section.FAULTS, keyword="lose")
+    crashes: int = option(0, "Allow up to N crashes.", Integer(), "N", section=Section.FAULTS, keyword="crash")
+    restarts: int = option(
+        0,
+        "Allow up to N restarts of crashed processes, in their initial state or as `recover` says.",
+        Integer(),
+        "N",
+        section=Section.FAULTS,
+        keyword="restart",
+    )
+    partial_sends: bool = option(False, "Let a crash cut a multicast short.", section=Section.FAULTS)
+    settings: tuple[str, ...] = option(
+        (),
+        "A parameter of the model, such as K=5 (see `precede list MODEL`); may be repeated.",
+        metavar="NAME=VALUE",
+        section=Section.MODEL,
+        keyword="set",
+        convert=as_settings,
+    )
+    readings: tuple[str, ...] = option(
+        (),
+        "A reading of an ambiguous step, such as KS-2b (see `precede list MODEL`); repeatable.",
+        metavar="ID",
+        section=Section.MODEL,
+        keyword="reading",
+    )
+    properties: tuple[Property, ...] = option(
+        (),
+        "A property, or path.py:name for your own; may be repeated.  [default: what the source claims, and with "
+        "faults Delivery and Integrity]",
+        metavar="NAME",
+        section=Section.MODEL,
+        keyword="property",
+    )
+    scenario: Path | None = option(
+        None,
+        "Explore only the runs of a scenario file.",
+        FilePath(),
+        "FILE",
+        section=Section.BOUNDS,
+        convert=_as_optional_path,
+    )
+
+    def build_problem(self, **overrides: Any) -> Problem:
+        """Load the model and return the problem, with `overrides` in place of these fields.
+
+        Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
+        """
+        return _build_problem(ProblemOptions(**{name: getattr(self, name) for name in PROBLEM_FIELDS} | overrides))
+
+
+PROBLEM_FIELDS = {field.name for field in fields(ProblemOptions)}
+
+
+def build_problem(
+    model: str | type[Model] | Model,
+    processes: int | None = None,
+    sends: int | None = None,
+    sends_per_process: int | None = None,
+    dests: str | None = None,
+    groups: str | None = None,
+    channel: str | None = None,
+    self_addressed: str = "forbidden",
+    duplicates: int = 0,
+    losses: int = 0,
+    crashes: int = 0,
+    restarts: int = 0,
+    settings: Sequence[str] = (),
+    readings: Sequence[str] = (),
+    properties: Sequence[str | Callable[..., bool]] = (),
+    scenario: Path | None = None,
+    partial_sends: bool = False,
+) -> Problem:
+    """Build the problem that these fields of `ProblemOptions` describe; omitted ones get their defaults.
+
+    A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
+    Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
+    """
+    return ProblemOptions(**locals()).build_problem()
+
+
+def _build_problem(options: ProblemOptions) -> Problem:
+    from .external import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, ExternalProgram
+    from .loading import load_model
+    from .model_calls import ModelCalls
+    from .properties import select_properties
+
+    if options.partial_sends and not options.crashes:
+        raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
+    loaded = load_model(options.model, options.readings, options.settings)  # type: ignore[arg-type]  # it takes a Path
+    scenario = _load_scenario(options)
+    is_faulty = any((options.duplicates, options.losses, options.crashes, options.restarts))
+    properties = select_properties(options.properties, loaded.model, loaded.name, faulty=is_faulty)
+    bounds = _choose_bounds(options, loaded.model, properties)
+    if bounds.groups and "groups" in loaded.model.parameters() and "groups" not in loaded.settings:
+        return _build_problem(replace(options, settings=(*options.settings, f"groups={options.groups}")))
+    if isinstance(loaded.model, ExternalProgram) and loaded.model.is_maelstrom(bounds.processes):
+        properties = properties if options.properties else MAELSTROM_PROPERTIES
+        if options.sends is None:
+            bounds = replace(bounds, sends=MAELSTROM_SENDS)
+        if options.self_addressed == "forbidden" and scenario is None:
+            bounds = replace(bounds, self_addressed="network")  # Maelstrom's `read` must return a node's own messages
+    if scenario is not None:
+        from .scenario import scripted_bounds
+
+        bounds = scripted_bounds(scenario, bounds)
+    problem = Problem(ModelCalls(loaded, bounds), bounds, properties, scenario)
+    if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts():
+        raise UsageError(
+            "--property Minimality: the model does not say what its control information asserts (state_facts, "
+            "packet_facts), so there is nothing to check"
+        )
+    return problem
+
+
+def _load_scenario(options: ProblemOptions) -> Scenario | None:
+    if options.scenario is None:
+        return None
+    from .scenario import load_scenario
+
+    for name in ("processes", "sends", "sends_per_process", "dests"):
+        if getattr(options, name) is not None:
+            raise UsageError(
+                f"{flag_of(options, name)} and --scenario exclude each other: the scenario says who sends what to whom"
+            )
+    return load_scenario(options.scenario)
+
+
+def _choose_bounds(options: ProblemOptions, model: Model, properties: tuple[str | UserProperty, ...]) -> Bounds:
+    """Return the bounds that the options give, with defaults that suit the model and the properties."""
+    defaults: dict[str, Any] = {
+        "processes": DEFAULT_PROCESSES,
+        "sends": DEFAULT_SENDS,
+        "dests": "groups" if options.groups else model.load,
+        "channel": model.channel,
+    }
+    if "TotalOrder" in properties and options.scenario is None:
+        defaults["sends"] = TOTAL_ORDER_SENDS
+        if options.self_addressed == "forbidden":
+            defaults["processes"] = TOTAL_ORDER_PROCESSES
+    given = {field.name: value for field in fields(Bounds) if (value := getattr(options, field.name)) is not None}
+    given["groups"] = parse_process_sets(options.groups, f"--groups {options.groups}") if options.groups else ()
+    given |= {name: bool(getattr(options, name)) for name in BOUND_FLAGS}
+    return Bounds(**defaults | given)

@@ -1,0 +1,190 @@
+"""Declares each option of a job once, as a field of a dataclass.
+
+The declaration gives the command-line flag with its help, the Python keyword, and the values that both accept. So a
+command and its Python function report a mistake with the same line.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import MISSING, Field, dataclass, field, fields, replace
+from enum import StrEnum
+from math import inf
+from numbers import Integral, Real
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+
+from .errors import UsageError
+
+if TYPE_CHECKING:
+    from _typeshed import DataclassInstance
+
+Options = TypeVar("Options", bound="DataclassInstance")
+
+
+class Integer(NamedTuple):
+    """An integer from `least` to `most`, or one of `words`."""
+
+    least: float = -inf
+    most: float = inf
+    words: tuple[str, ...] = ()
+
+
+class Number:
+    """Any real number."""
+
+
+class Duration:
+    """A positive, finite number of seconds."""
+
+
+class ByteCount:
+    """A positive number of bytes. The command line also takes units, as in 2G."""
+
+
+class FilePath:
+    """The path of a file or folder."""
+
+
+Rule = Integer | Number | Duration | ByteCount | FilePath | tuple[str, ...]
+"""The values that an option accepts; a tuple of strings lists them."""
+SEED = Integer(0, 2**63 - 1)
+
+
+class Section(StrEnum):
+    """The headings of a long help page, in their order."""
+
+    OWN = "Options"
+    MODEL = "Model and properties"
+    BOUNDS = "Bounds"
+    FAULTS = "Faults"
+    REPLICAS = "Replicas"
+    SEARCH = "Search"
+    MEASUREMENTS = "Measurements"
+    READING = "Reading the log"
+    SPARK = "Spark"
+    LIMITS = "Limits"
+    OUTPUT = "Output"
+
+
+@dataclass(frozen=True)
+class Declaration:
+    """What is known of an option besides its name and default.
+
+    `metavar` stands for the value in the help. `keyword` is the Python keyword, if the field has another name; the flag
+    is the keyword with dashes. `convert` turns the argument of a Python function into the value of the field.
+    """
+
+    help: str = ""
+    rule: Rule | None = None
+    metavar: str | None = None
+    section: Section = Section.OWN
+    keyword: str | None = None
+    convert: Callable[[Any], Any] | None = None
+
+
+def option(default: Any, help: str, rule: Rule | None = None, metavar: str | None = None, **details: Any) -> Any:
+    """Declare a field as an option. `details` are further fields of `Declaration`.
+
+    With the default False the option is a flag, and with () it may be repeated. MISSING makes it required.
+    """
+    if default == ():
+        details.setdefault("convert", several)
+    return field(default=default, metadata={Declaration: Declaration(help, rule, metavar, **details)})
+
+
+def option_like(options_type: type, name: str, default: Any = MISSING, **changes: Any) -> Any:
+    """Declare a field as the same option as the field `name` of another dataclass, except for the given changes."""
+    original = find_field(options_type, name)
+    default = original.default if default is MISSING else default
+    return field(default=default, metadata={Declaration: replace(declaration_of(original), **changes)})
+
+
+def find_field(options: Any, name: str) -> Field[Any]:
+    """Return the field of a dataclass, or of an instance, that has this name."""
+    return {each.name: each for each in fields(options)}[name]
+
+
+def declaration_of(declared: Field[Any]) -> Declaration:
+    """Return the declaration of a field; an empty one if it is no option, such as the name of the model."""
+    declaration: Declaration = declared.metadata.get(Declaration, Declaration())
+    return declaration
+
+
+def keyword_of(declared: Field[Any]) -> str:
+    """Return the keyword that Python functions have for a field."""
+    return declaration_of(declared).keyword or declared.name
+
+
+def flag_of(options: Any, name: str) -> str:
+    """Return the command-line flag for the field `name` of a dataclass, or of an instance."""
+    return "--" + keyword_of(find_field(options, name)).replace("_", "-")
+
+
+def changed_fields(options: Any) -> list[str]:
+    """Return the names of the fields of a dataclass that differ from their defaults."""
+    return [each.name for each in fields(options) if getattr(options, each.name) != each.default]
+
+
+def validate(options: Any, rules: Mapping[str, Rule] | None = None, without: Collection[str] = ()) -> None:
+    """Raise UsageError for the first changed field that breaks its declared rule, or its rule in `rules` if given.
+
+    The fields `without` are not checked.
+    """
+    for name in changed_fields(options):
+        if name in without:
+            continue
+        declared = find_field(options, name)
+        rule = declaration_of(declared).rule if rules is None else rules.get(name)
+        require_allowed(keyword_of(declared), getattr(options, name), rule)
+
+
+def require_allowed(keyword: str, value: Any, rule: Rule | None) -> None:
+    """Raise UsageError if the value of the option `keyword` breaks the rule.
+
+    Only Python can pass a value of the wrong type, so that message names the keyword; the others name the flag.
+    """
+    flag = "--" + keyword.replace("_", "-")
+    if isinstance(rule, ByteCount):
+        rule = Integer(1)
+    if isinstance(rule, Integer):
+        if isinstance(value, str) and value in rule.words:
+            return
+        if not isinstance(value, Integral):
+            others = "".join(f' or "{word}"' for word in rule.words)
+            raise UsageError(f"{keyword}={value!r}: give an integer{others}")
+        if not rule.least <= int(value) <= rule.most:
+            allowed = f"at least {rule.least}" if rule.most == inf else f"{rule.least} to {rule.most}"
+            raise UsageError(f"{flag} {value}: give {allowed}")
+    elif isinstance(rule, Number):
+        if not isinstance(value, Real):
+            raise UsageError(f"{keyword}={value!r}: give a number")
+    elif isinstance(rule, Duration):
+        if not (isinstance(value, Real) and 0 < float(value) < inf):
+            raise UsageError(f"{keyword}={value!r}: give a positive number of seconds")
+    elif isinstance(rule, tuple) and value not in rule:
+        raise UsageError(f"{flag} {value}: choose one of {', '.join(map(str, rule))}")
+
+
+def several(given: Any) -> tuple[Any, ...]:
+    """Return one value, or several, as a tuple."""
+    return (given,) if isinstance(given, str) or callable(given) else tuple(given)
+
+
+def as_settings(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ...]:
+    """Return the parameters of a model as NAME=VALUE strings."""
+    return tuple(f"{name}={value}" for name, value in given.items()) if isinstance(given, Mapping) else several(given)
+
+
+def build_options(options_type: type[Options], arguments: Mapping[str, Any]) -> Options:
+    """Return the options that the `arguments` of a Python function give. A field without one keeps its default."""
+    return options_type(**convert_arguments(options_type, arguments))
+
+
+def convert_arguments(options_type: type[Options], arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values of those fields that the `arguments` of a Python function give."""
+    values = {}
+    for declared in fields(options_type):
+        if (keyword := keyword_of(declared)) in arguments:
+            convert = declaration_of(declared).convert
+            values[declared.name] = arguments[keyword] if convert is None else convert(arguments[keyword])
+    return values
