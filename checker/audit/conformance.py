@@ -17,6 +17,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.support.errors import UsageError
+from precede.checker.support.verdicts import Verdict, require_evidence
 from precede.models import Message, Packet, Step
 from .execution import Execution
 from .execution_analysis import Analysis
@@ -61,7 +62,7 @@ class _Deviation(Exception):
 def check_conformance(analysis: Analysis, algorithm: ModelChoice, files: Sequence[str]) -> dict[str, Any]:
     """Replay an execution and return its `model` field for the JSON report. Raises ModelError if the model fails."""
     execution, paired, order = analysis.execution, analysis.paired, analysis.order
-    result = {"name": algorithm.name, "verdict": UNDECIDED, "file": None, "line": None}
+    result: dict[str, Any] = {"name": algorithm.name, "verdict": UNDECIDED, "file": None, "line": None, "evaluated": 0}
     if execution is None or paired is None or order is None or analysis.by_clocks or not paired.deliveries.any():
         return result | {"explanation": "a replay needs sends and deliveries with message ids"}
     if not 2 <= len(execution.processes) <= MAX_PROCESSES:
@@ -75,7 +76,12 @@ def check_conformance(analysis: Analysis, algorithm: ModelChoice, files: Sequenc
     except _Deviation as deviation:
         verdict, event, explanation = deviation.args
         location = {"file": files[int(execution.file[event])], "line": int(execution.line[event])}
-        return result | location | {"verdict": verdict, "explanation": explanation}
+        return result | location | {"verdict": verdict, "explanation": explanation, "evaluated": replay.deliveries}
+    result["evaluated"] = replay.deliveries
+    reason, remedy = "the replay ignores messages to their own sender", "audit a log with messages between processes"
+    checked = require_evidence(Verdict.HOLDS, replay.deliveries, reason=reason, remedy=remedy)
+    if checked.verdict != Verdict.HOLDS:
+        return result | {"explanation": checked.note}
     waits = "the log has no arrivals, so needless waits cannot show"
     if (paired.arrived >= 0).any():
         waits = "no message was held without need"
@@ -93,6 +99,7 @@ class _Replay:
         self.calls = ModelCalls(model, Bounds(processes=len(names)))
         self.states = {p: self.calls.start(number) for p, number in self.number.items()}
         self.sent: Counter[int] = Counter()
+        self.deliveries = 0  # those that were put to the model
         self.packets: dict[tuple[int, int], Packet] = {}  # in transit, by (message, destination's number)
         self.channels: dict[tuple[int, int], deque[int]] = {}  # their messages in order, for FIFO models
         self.arrived: dict[int, dict[int, int]] = {p: {} for p in by_name}  # [p][m]: the event of the arrival
@@ -142,6 +149,7 @@ class _Replay:
                 self.channels.setdefault((me, packet.to), deque()).append(m)
 
     def _deliver(self, event: int, p: int, m: int) -> None:
+        self.deliveries += 1
         steps = self._delivery_steps(p, m)
         if not steps:
             text = f"{self._process_name(p)} delivered {self._message_name(m)}, but the model would still hold it back"

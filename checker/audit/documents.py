@@ -63,7 +63,7 @@ MAX_VIOLATIONS = 100_000
 SHOWN_VIOLATIONS = 100
 NOTHING_COMPARED: dict[str, Any] = {
     "ordered_pairs": 0, "not_compared": {}, "compares_clocks": False, "races": 0, "groups": [], "keys": None,
-    "within_key": None,
+    "within_key": None, "why_no_pairs": None,
 }  # fmt: skip
 CLOCKS_ONLY_NOTE = (
     "messages were inferred from vector clocks. An overtaken message does not change its receiver's clock, so "
@@ -125,6 +125,7 @@ class DocumentBuilder:
             }
         return {
             "ordered_pairs": check.pairs,
+            "why_no_pairs": self.analysis.why_no_pairs,
             "not_compared": {cause: count for cause, count in check.not_compared.items() if count},
             "compares_clocks": check.uses_clocks,
             "races": len(check.races.event),

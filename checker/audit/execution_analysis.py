@@ -22,6 +22,7 @@ from .clock_inference import LogProblem, add_ids_from_texts, infer_execution
 from .consumers import split_replicas
 from .crowns import Crown, find_smallest_crown
 from .early_deliveries import NEVER, HoldBack, find_early_deliveries
+from .evidence import find_cause
 from .execution import Array, Execution
 from .handler_order import Handlers, OrderCheck, OrderRules, Pairs, join_pairs
 from .message_ids import build_execution, replace_column
@@ -42,6 +43,8 @@ PROBLEM_CODES = {
     "sent-twice": "ids are sent twice; if they count for each sender or topic, give --field sender=NAME or "
     "--field channel=NAME, or groups with these names in --parser",
     "two-spellings": "names of processes differ only in case; spell each process in one way",
+    "two-keys": "messages have different keys at their send and their delivery, so their order was not checked; log "
+    "the key in one spelling, or give another --key",
     "delivered-twice": "messages are handled again after their successors, so the verdict depends on the attempt; give "
     "--attempt first if the handlers ignore duplicates, else --attempt last",
     "never-handled": "messages are handled although an earlier one never is: it always failed (--attempt last "
@@ -113,6 +116,7 @@ class Analysis:
     handlers: Handlers | None = None
     check: OrderCheck = field(default_factory=OrderCheck)  # its early deliveries are those of `early`, in that order
     key_check: OrderCheck | None = None  # without --key: what it would find with the log's likeliest key
+    why_no_pairs: str | None = None  # a code of `evidence.CAUSES`, if there are deliveries but nothing was compared
 
     @property
     def is_violated(self) -> bool:
@@ -173,6 +177,8 @@ def analyse_execution(
     if rules.order is None and not analysis.by_clocks:
         _compare_with_times(analysis, execution, table, rules)
     _classify(analysis)
+    if analysis.handlers and not analysis.is_violated:
+        analysis.why_no_pairs = find_cause(analysis.handlers, analysis.check, analysis.by_clocks)
     return analysis
 
 
@@ -313,7 +319,9 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     report("concurrent", check.concurrent, "{} is handled before {}, which may be the earlier one")
     if 1 < len(chosen) == check.not_compared["failed"] + check.not_compared.get("keyless", 0):
         analysis.report_at(e, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")
-    if not per_key:
+    if per_key:
+        _report_other_keys(analysis, handlers)
+    else:
         if not len(handlers.keys):
             report("overlap", check.races, "the handler of {} ends before that of the earlier {}")
         check.races = Pairs()
@@ -344,6 +352,19 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     _report_faults(analysis, e, handlers.paired._replace(fault=fault))
     analysis.early, analysis.early_fifo = (_find_copies(analysis, pairs) for pairs in (check.early, check.early_fifo))
     analysis.overtook_undelivered = int((check.early.other < 0).sum())
+
+
+def _report_other_keys(analysis: Analysis, handlers: Handlers) -> None:
+    """Report the messages with two keys. Each was compared under one of them only, which may be the wrong one."""
+    execution, events = handlers.execution, handlers.find_other_keys()
+    for event in events[:MAX_LISTED].tolist():
+        message = int(execution.message[event])
+        here, elsewhere = handlers.table["key"][event].as_py(), handlers.keys[handlers.key[message]].as_py()
+        name = shorten(execution.message_name(message))
+        text = f"{name} is delivered with the key {shorten(here)}, but also has the key {shorten(elsewhere)}"
+        analysis.report_at(execution, event, "two-keys", text)
+    if len(events):
+        analysis.problem_counts["two-keys"] = len(events)
 
 
 def _find_copies(analysis: Analysis, pairs: Pairs) -> Array:

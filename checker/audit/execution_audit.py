@@ -17,6 +17,7 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
 from .conformance import ModelChoice, check_conformance
 from .diagrams import draw_diagrams
 from .documents import DocumentBuilder
+from .evidence import Evidence, hides_pairs
 from .execution_analysis import analyse_execution
 from .handler_order import OrderRules
 from .readers.vocabulary import Vocabulary
@@ -51,7 +52,8 @@ class AuditOutcome:
     rules: OrderRules = field(default_factory=OrderRules)
     totals: Counter[str] = field(default_factory=Counter)
     """The sums over all executions of `early_deliveries`, `races`, `ordered_pairs`, and each count of `not_compared`
-    and `within_key`; `clocks` counts the executions that compare replicas, and `old` those stored without these."""
+    and `within_key`; `clocks` counts the executions that compare replicas."""
+    evidence: Evidence = field(default_factory=Evidence)
     key_field: str | None = None
     """Without --key: the field that seems to hold keys."""
     command: str = "precede audit LOG"
@@ -89,7 +91,8 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     document["model"] = options.algorithm and check_conformance(analysis, options.algorithm, options.files)
     is_partly_read = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
     is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
-    if not analysis.is_violated and (is_partly_read or analysis.problem_counts or is_empty):
+    is_unchecked = is_empty or hides_pairs(analysis.why_no_pairs)
+    if not analysis.is_violated and (is_partly_read or analysis.problem_counts or is_unchecked):
         document["verdict"] = "incomplete"
     return {
         "execution": name,

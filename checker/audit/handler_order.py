@@ -21,8 +21,9 @@ from .consumers import find_consumers
 from .execution import Array, Execution, dictionary_encode
 from .message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
 from .ordered_pairs import Lanes, build_flow, combine
+from .readers.fields import is_partition
 from .readers.times import units_per_second
-from .tables import DELIVER, OTHER, RECEIVE, UNMATCHED
+from .tables import DELIVER, OTHER, RECEIVE, UNHANDLED, UNMATCHED
 
 
 class OrderRules(NamedTuple):
@@ -50,6 +51,13 @@ def join_pairs(*parts: Pairs) -> Pairs:
     """Return the first pair of each event, in the order of the events."""
     joined = Pairs(*map(np.concatenate, zip(*parts, strict=True)))
     return joined.select(np.unique(joined.event, return_index=True)[1])
+
+
+class Undelivered(NamedTuple):
+    """The copies that are addressed to a process, but never delivered there."""
+
+    message: Array
+    destination: Array
 
 
 @dataclass
@@ -151,6 +159,19 @@ class Handlers:
             found[self.execution.message[events]] = numbers[events]
         return names, found
 
+    def find_other_keys(self) -> Array:
+        """Return, for each message with several keys, its first event whose key is not the one in `key`."""
+        execution, own = self.execution, dictionary_encode(self.table["key"])[1]
+        events = np.flatnonzero((own >= 0) & (execution.message >= 0) & np.isin(execution.kind, (DELIVER, RECEIVE)))
+        message = execution.message[events]
+        identity = np.arange(len(self.keys))
+        if is_partition(self.rules.key or ""):
+            # Such a key is "topic/number", and the two ends may name the topic differently, as exchange and queue.
+            identity = dictionary_encode(pc.replace_substring_regex(self.keys, r"^.*/", ""))[1]
+        differs = (self.key[message] >= 0) & (identity[own[events]] != identity[self.key[message]])
+        firsts = np.unique(message[differs], return_index=True)[1]
+        return np.sort(events[differs][firsts])
+
     def _find_contradiction(self, attempts: Array) -> float:
         """Return the most seconds by which a delivery is stamped before its send; the clocks differ by that much."""
         sends = self.paired.send[self.execution.message[attempts]]
@@ -204,14 +225,14 @@ class Handlers:
         found = latest >= len(events)
         return Pairs(events[found], np.full(found.sum(), -1), message[latest[found]].astype(np.int64))
 
-    def _undelivered(self) -> tuple[Array, Array]:
-        """Return the messages and destinations of the copies that are addressed to a process, but never delivered."""
+    def find_undelivered(self) -> Undelivered:
+        """Return the copies whose destination never delivers them."""
         p = self.paired
         copies = np.flatnonzero(p.delivered < 0)
         message = p.message_of[copies]
         is_used = (p.copy_start[message] <= copies) & (copies < p.copy_end[message])
         copies = copies[is_used & (self.order.rank[p.send[message]] >= 0)]
-        return p.message_of[copies], p.to[copies]
+        return Undelivered(p.message_of[copies], p.to[copies])
 
     def count_pairs(self, events: Array) -> OrderCheck:
         """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
@@ -230,7 +251,8 @@ class Handlers:
             check.not_compared["batches"] = self._lanes(events, combine(lane, self.position[events])).count_pairs()
             check.pairs -= check.not_compared["batches"]
         sent = self.paired.send[(self.paired.send >= 0) & (self.paired.copy_end == self.paired.copy_start)]
-        check.not_compared["unmatched"] = pc.sum(pc.equal(self.table["word"], UNMATCHED)).as_py() or 0
+        for cause, word in (("unmatched", UNMATCHED), ("unhandled", UNHANDLED)):
+            check.not_compared[cause] = pc.sum(pc.equal(self.table["word"], word)).as_py() or 0
         check.not_compared["unconsumed"] = int((~self.is_call[sent]).sum())
 
     def check(self, chosen: Array, per_key: bool) -> OrderCheck:
@@ -262,7 +284,7 @@ class Handlers:
         _, first, counts = np.unique(combine(lane, e.message[events]), return_index=True, return_counts=True)
         has_groups = np.isin(lane, lane[first[counts > 1]])  # a process that handles a message once for each group
         lane = np.where(has_groups, len(e.processes) + combine(lane, self.consumer[events]), lane)
-        lost, to = self._undelivered()
+        lost, to = self.find_undelivered()
 
         def find_early(lane: Array, lost_lane: Array) -> Pairs:
             dense = np.unique(lane, return_inverse=True)[1]
@@ -295,7 +317,7 @@ class Handlers:
         doubtful = failures[:0]
         if not self.has_spans:  # outside spans, a status may be that of the order
             doubtful, failures = failures, doubtful
-        lost, to = self._undelivered()
+        lost, to = self.find_undelivered()
         consumer_of = np.full(len(e.processes), -1)
         consumer_of[e.process[events]] = self.consumer[events]
         is_kept = (self.key[lost] >= 0) & (consumer_of[to] >= 0)

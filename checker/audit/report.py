@@ -24,6 +24,7 @@ from precede.checker.support.formats.audit import AUDIT
 from precede.checker.support.progress import counted
 from .conformance import FOLLOWS, UNDECIDED
 from .documents import format_violation
+from .evidence import Evidence
 from .execution_audit import AuditOutcome
 from .findings import format_finding
 from .handler_order import OrderRules
@@ -48,6 +49,7 @@ NOT_COMPARED_LABELS = {
     "processes": ("pair", "{} of one key at different processes (if they are replicas, give --field group=NAME)"),
     "failed": ("message", "{} whose every attempt failed"),
     "unmatched": ("consumer span", "{} without a producer"),
+    "unhandled": ("receive span", "{} whose message is never handled"),
     "keyless": ("message", "{} without the key"),
     "unconsumed": ("send", "{} that no consumer matches"),
 }
@@ -91,6 +93,7 @@ def build_json_report(result: AuditOutcome) -> Document:
         events_total=result.events,
         problems_total=result.problems,
         ordered_pairs_total=result.totals["ordered_pairs"],
+        evaluated=result.totals["ordered_pairs"],
         key=result.rules.key,
         attempt=result.rules.attempt,
         skew=result.rules.skew,
@@ -132,21 +135,30 @@ def format_headline(result: AuditOutcome) -> str:
     deliveries = counted(result.deliveries, "delivery", "deliveries")
     if any(document["messages_from"] != "ids" for document in result.documents):
         caveat = "an overtaken message shows only with message ids"
+        if result.evidence.excuse:
+            caveat += f"; {format_pair_count(result.evidence)}"
         return f"no violation in the {deliveries} that the clocks show; {caveat}"
     scope = f" within each `{shorten(result.rules.key)}`" if result.rules.key else ""
-    return f"holds: causal order{scope}, for the {deliveries} of the log{format_coverage(result.totals, result.rules)}"
+    coverage = format_coverage(result.evidence, result.totals, result.rules)
+    return f"holds: causal order{scope}, for the {deliveries} of the log; {coverage}"
 
 
-def format_coverage(totals: Mapping[str, int], rules: OrderRules) -> str:
+def format_pair_count(evidence: Evidence) -> str:
+    """Return how many ordered pairs a "holds" rests on, and why it needs none if there are none."""
+    text = f"{counted(evidence.pairs, 'ordered pair')} compared"
+    return f"{text}, because {evidence.excuse}" if evidence.excuse else text
+
+
+def format_coverage(evidence: Evidence, totals: Mapping[str, int], rules: OrderRules) -> str:
     """Return the end of a "holds": how many ordered pairs were compared, on what assumption, and what was not."""
-    if totals.get("old"):
-        return ""
-    text = f"; {counted(totals['ordered_pairs'], 'ordered pair')} compared"
+    text = format_pair_count(evidence)
     if totals.get("clocks"):
         text += f", assuming that the replicas' clocks agree within {rules.skew:g} s (--skew)"
     labels = NOT_COMPARED_LABELS.items()
-    left = [label.format(counted(totals[cause], noun)) for cause, (noun, label) in labels if totals.get(cause)]
-    return text + f"; not compared: {', '.join(left)}" * bool(left)
+    left_out = [label.format(counted(totals[cause], noun)) for cause, (noun, label) in labels if totals.get(cause)]
+    if evidence.pairs and evidence.executions_without_pairs:
+        left_out.append(f"{counted(evidence.executions_without_pairs, 'execution')} without an ordered pair")
+    return f"{text}; not compared: {', '.join(left_out)}" if left_out else text
 
 
 def format_key_command(result: AuditOutcome) -> str:

@@ -7,9 +7,10 @@ audit is incomplete.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -21,8 +22,10 @@ from precede.checker.core.loading.digest import model_digest
 from precede.checker.spark.session import check_options, resolve_master, spark_session
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import VIOLATED
+from precede.checker.support.verdicts import Verdict
 from .conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
 from .documents import NOTHING_COMPARED
+from .evidence import Evidence
 from .execution_analysis import PROBLEM_CODES
 from .execution_audit import LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
 from .handler_order import OrderRules
@@ -93,57 +96,121 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     uses_spark = bool(request.master or request.spark) or size > SPARK_THRESHOLD
     if uses_spark:
         check_options(request.master, request.memory)
-    store = AuditStore(request.out, describe_inputs(request, logs)) if request.out else None
+    store = _open_store(request, logs)
     done = store.finished_executions() if store else set()
-    diagrams = max(request.diagrams if store else 0, request.traces)
-    files, words = [request.read_options.name(log.path) for log in logs], request.read_options.words
-    options = AuditOptions(files, diagrams, bool(store), words=words, rules=request.rules, algorithm=request.algorithm)
-    survey = LogSurvey(logs, request.read_options)
+    options, survey = _build_options(request, logs), LogSurvey(logs, request.read_options)
     if uses_spark:
-        from .on_spark import audit_on_spark
-
-        def open_session(settings: dict[str, str]) -> AbstractContextManager[SparkSession]:
-            return spark_session("audit", request.master, request.memory, settings, request.spark)
-
-        batches = audit_on_spark(survey, options, done, request.out, open_session, progress)
+        engine = f"Spark on {resolve_master(request.master)}"
+        batches = _audit_with_spark(request, survey, options, done, progress)
     else:
-        batches = _audit_locally(survey, options, done, progress)
-    engine = f"Spark on {resolve_master(request.master)}" if uses_spark else "one process"
-    result = AuditOutcome([], dict.fromkeys(VERDICTS, 0), 0, 0, 0, len(done), engine, request.read_options.notes)
-    if store:
-        for rows in batches:
-            store.add(rows)
-    doubts: dict[str, str] = {}
-    traces_left, worst = request.traces, None
-    for row in store.read_rows(["document", "traces"]) if store else (row for rows in batches for row in rows):
-        stored = json.loads(row["document"])
-        document = stored | {name: value for name, value in NOTHING_COMPARED.items() if name not in stored}
-        result.totals["old"] += "ordered_pairs" not in stored
-        new_doubts = _collect_doubts(document)
-        if new_doubts.keys() - {"model"} and not document["early_deliveries"] + document["races"]:
-            document["verdict"] = "incomplete"  # an earlier version may have stored another verdict
-        doubts = new_doubts | doubts
-        _add_to_result(result, document)
-        if request.traces and document["early_deliveries"]:
-            is_headline = worst is None or severity(document) < worst
-            worst = severity(document) if is_headline else worst
-            if traces_left > 0 or is_headline:
-                result.traces[document["execution"]] = row["traces"][: max(traces_left, 1)]
-                traces_left -= len(row["traces"])
-    result.documents.sort(key=lambda document: document["execution"])
+        engine, batches = "one process", _audit_locally(survey, options, done, progress)
+    result = AuditOutcome(
+        documents=[], verdicts=dict.fromkeys(VERDICTS, 0), executions=0, events=0, problems=0, resumed=len(done),
+        engine=engine, notes=request.read_options.notes, rules=request.rules, command=request.command,
+        evidence=Evidence(request.rules.key, len(logs)),
+    )  # fmt: skip
+    doubts = _collect_executions(result, _finish_rows(batches, store), request.traces)
     result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]
-    if "no-message" in doubts and all(log.format == SPANS for log in logs):
-        doubts = {**doubts, "no-message": NO_MESSAGING_SPAN_HINT}
-    found = [doubts[code] for code in ("one-process", *PROBLEM_CODES, "no-message", "model") if code in doubts]
-    result.doubts = survey.doubts() or found[:1] or ([] if result.executions else [NO_MESSAGE_HINT])
-    result.rules, result.command = request.rules, request.command
-    keys = (name for log in logs for name in log.form.layout.fields.get("key", ()))
-    result.key_field = None if request.rules.key or not any(s.keys for s in survey.stats) else next(keys, None)
-    if result.key_field and result.exit_code != VIOLATED and (doubt := format_key_doubt(result)):
-        result.doubts.insert(0, doubt)
+    result.key_field = None if request.rules.key else _guess_key_field(survey)
+    result.doubts = _choose_doubts(result, survey, doubts)
     if store:
         store.finish(build_json_report(result), request.diagrams)
     return result
+
+
+def _open_store(request: AuditRequest, logs: Sequence[Log]) -> AuditStore | None:
+    """Open the folder of --out, if there is one, and discard the results that must be computed again."""
+    if not request.out:
+        return None
+    store = AuditStore(request.out, describe_inputs(request, logs))
+    is_plain = not (request.rules.key or request.algorithm or any(log.format == SPANS for log in logs))
+
+    def is_outdated(document: dict[str, Any]) -> bool:
+        # Before version 0.6, an execution could hold without evidence. Its violations and problems are still right,
+        # and so is a "holds" that rests on ordered pairs, unless keys, a model or spans are involved.
+        if "why_no_pairs" in document or _is_violated(document) or document["problem_counts"]:
+            return False
+        return not (is_plain and document.get("ordered_pairs"))
+
+    store.discard(is_outdated)
+    return store
+
+
+def _build_options(request: AuditRequest, logs: Sequence[Log]) -> AuditOptions:
+    return AuditOptions(
+        files=[request.read_options.name(log.path) for log in logs],
+        diagrams=max(request.diagrams if request.out else 0, request.traces),
+        is_stored=bool(request.out),
+        words=request.read_options.words,
+        rules=request.rules,
+        algorithm=request.algorithm,
+    )
+
+
+def _audit_with_spark(
+    request: AuditRequest, survey: LogSurvey, options: AuditOptions, done: set[str], progress: Callable[[str], None]
+) -> RowBatches:
+    from .on_spark import audit_on_spark
+
+    def open_session(settings: dict[str, str]) -> AbstractContextManager[SparkSession]:
+        return spark_session("audit", request.master, request.memory, settings, request.spark)
+
+    return audit_on_spark(survey, options, done, request.out, open_session, progress)
+
+
+def _finish_rows(batches: RowBatches, store: AuditStore | None) -> Iterator[dict[str, Any]]:
+    """Audit the remaining executions, and yield the `PARTS` row of each, including those that the store had."""
+    if store is None:
+        yield from chain.from_iterable(batches)
+        return
+    for rows in batches:
+        store.add(rows)
+    yield from store.read_rows(["document", "traces"])
+
+
+def _collect_executions(result: AuditOutcome, rows: Iterable[dict[str, Any]], max_traces: int) -> dict[str, str]:
+    """Add the executions to `result`, with about `max_traces` excerpts. Return the first doubt with each code."""
+    doubts: dict[str, str] = {}
+    traces_left, worst = max_traces, None
+    for row in rows:
+        stored = json.loads(row["document"])
+        document = stored | {name: value for name, value in NOTHING_COMPARED.items() if name not in stored}
+        if document["problem_counts"] and not _is_violated(document):
+            document["verdict"] = "incomplete"  # the first release stored the class of the events that it understood
+        doubts = _collect_doubts(document) | doubts
+        _add_to_result(result, document)
+        if max_traces and document["early_deliveries"]:
+            is_headline = worst is None or severity(document) < worst
+            if is_headline:
+                worst = severity(document)
+            if traces_left > 0 or is_headline:  # the violation in the headline always gets its diagram
+                result.traces[document["execution"]] = row["traces"][: max(traces_left, 1)]
+                traces_left -= len(row["traces"])
+    result.documents.sort(key=lambda document: document["execution"])
+    return doubts
+
+
+def _guess_key_field(survey: LogSurvey) -> str | None:
+    """Return the field that the readers took for the key although --key was not given, if some event has it."""
+    if not any(stats.keys for stats in survey.stats):
+        return None
+    return next((name for log in survey.logs for name in log.form.layout.fields.get("key", ())), None)
+
+
+def _choose_doubts(result: AuditOutcome, survey: LogSurvey, by_code: dict[str, str]) -> list[str]:
+    """Return why the audit is incomplete. Only the likeliest root cause is named, since it explains the others."""
+    if "no-message" in by_code and all(log.format == SPANS for log in survey.logs):
+        by_code = by_code | {"no-message": NO_MESSAGING_SPAN_HINT}
+    found = [by_code[code] for code in ("one-process", *PROBLEM_CODES, "no-message", "model") if code in by_code]
+    doubts = survey.doubts() or found[:1]
+    if not (doubts or result.executions):
+        return [NO_MESSAGE_HINT]
+    if result.exit_code == VIOLATED:
+        return doubts
+    if result.key_field and (key_doubt := format_key_doubt(result)):
+        return [key_doubt, *doubts]
+    checked = result.evidence.check()
+    return doubts or ([] if checked.verdict == Verdict.HOLDS else [checked.note])
 
 
 def _collect_doubts(document: dict[str, Any]) -> dict[str, str]:
@@ -168,8 +235,11 @@ def _add_to_result(result: AuditOutcome, document: dict[str, Any]) -> None:
     result.verdicts[document["verdict"]] = result.verdicts.get(document["verdict"], 0) + 1
     result.totals.update({name: document[name] for name in ("early_deliveries", "races", "ordered_pairs")})
     result.totals.update(document["not_compared"] | (document["within_key"] or {}), clocks=document["compares_clocks"])
-    if (model := document.setdefault("model", None)) and model["verdict"] not in (FOLLOWS, UNDECIDED):
-        result.deviation = result.deviation or model
+    result.evidence.add(document["execution"], document["ordered_pairs"], document["why_no_pairs"])
+    if model := document.setdefault("model", None):
+        model.setdefault("evaluated", None)
+        if model["verdict"] not in (FOLLOWS, UNDECIDED):
+            result.deviation = result.deviation or model
     result.documents.append(document)
     if len(result.documents) > 2 * MAX_DOCUMENTS:
         result.documents.sort(key=_priority)
@@ -178,7 +248,11 @@ def _add_to_result(result: AuditOutcome, document: dict[str, Any]) -> None:
 
 def _priority(document: dict[str, Any]) -> tuple[bool, int, str]:
     """Return a sort key that puts executions with violations first, then those with problems."""
-    return not document["early_deliveries"] + document["races"], -len(document["problem_counts"]), document["execution"]
+    return not _is_violated(document), -len(document["problem_counts"]), document["execution"]
+
+
+def _is_violated(document: dict[str, Any]) -> bool:
+    return bool(document["early_deliveries"] or document.get("races"))
 
 
 def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any]:

@@ -58,6 +58,14 @@ class AuditStore:
         """Return the names of the finished executions."""
         return {row["execution"] for row in self.read_rows(["execution"])}
 
+    def discard(self, is_outdated: Callable[[dict[str, Any]], bool]) -> None:
+        """Remove the executions whose JSON documents are outdated, so that they are audited again."""
+        for path in list_entries(self.parts, "part-*.parquet"):
+            are_outdated = [is_outdated(json.loads(row["document"])) for row in _read_part(path, ["document"])]
+            if any(are_outdated):
+                kept = [row for row, outdated in zip(_read_part(path), are_outdated, strict=True) if not outdated]
+                _write_parquet(pa.Table.from_pylist(kept, schema=PARTS), path)
+
     def add(self, rows: Sequence[dict[str, Any]]) -> None:
         """Store a batch of finished executions atomically."""
         if not rows:
@@ -69,14 +77,7 @@ class AuditStore:
     def read_rows(self, columns: list[str] | None = None) -> Iterator[dict[str, Any]]:
         """Yield the `PARTS` rows of the finished executions, in order of completion. Raises EnvironmentProblem."""
         for path in list_entries(self.parts, "part-*.parquet"):
-            try:
-                with parquet.ParquetFile(storage.arrow_source(path)) as file:
-                    if not file.schema_arrow.equals(PARTS):
-                        raise EnvironmentProblem(f"{path}: not a part of an audit by this version of precede")
-                    for batch in file.iter_batches(64, columns=columns):
-                        yield from batch.to_pylist()
-            except (pa.ArrowException, OSError) as error:
-                raise EnvironmentProblem(f"{path}: cannot be read: {str(error).splitlines()[0]}") from None
+            yield from _read_part(path, columns)
 
     def finish(self, summary: dict[str, Any], diagrams: int) -> None:
         """Write the final tables, at most `diagrams` diagrams per execution, and the ShiViz logs."""
@@ -107,6 +108,17 @@ class AuditStore:
         except OSError as error:
             raise EnvironmentProblem(f"--out {self.folder}: {error.strerror}") from None
         _write_file(self.folder / "summary.json", json.dumps(summary, indent=2) + "\n")
+
+
+def _read_part(path: StoragePath, columns: list[str] | None = None) -> Iterator[dict[str, Any]]:
+    try:
+        with parquet.ParquetFile(storage.arrow_source(path)) as file:
+            if not file.schema_arrow.equals(PARTS):
+                raise EnvironmentProblem(f"{path}: not a part of an audit by this version of precede")
+            for batch in file.iter_batches(64, columns=columns):
+                yield from batch.to_pylist()
+    except (pa.ArrowException, OSError) as error:
+        raise EnvironmentProblem(f"{path}: cannot be read: {str(error).splitlines()[0]}") from None
 
 
 @contextmanager

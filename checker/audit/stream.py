@@ -26,6 +26,9 @@ import pyarrow.compute as pc
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, EnvironmentProblem, UsageError
 from precede.checker.support.files import CP1252_FALLBACK, detect_encoding
 from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict
+from .evidence import Evidence
+from .execution_analysis import analyse_execution
 from .handler_order import OrderRules
 from .monitor import Event, Finding, Monitor
 from .read_stats import ONE_PROCESS_HINT, ReadStats
@@ -46,9 +49,10 @@ from .readers.records import Entry, Skipped, build_events_table, skip_line
 from .readers.shiviz import groups_to_record
 from .readers.span_formats import Span
 from .readers.spans import SpanEvents, choose_attributes, parse_or_skip
-from .report import format_coverage
+from .report import format_coverage, format_pair_count
+from .runner import group_by_execution
 from .sources import Log
-from .tables import BROKEN, DELIVER, EVENTS, OTHER, RECEIVE, SEND, UNCLEAR, shorten
+from .tables import BROKEN, DELIVER, EVENTS, IGNORED, OTHER, RECEIVE, SEND, UNCLEAR, shorten
 from .window import Window
 
 CHUNK_BYTES = 2**16
@@ -57,6 +61,8 @@ SEND_TIMEOUT = 10.0
 """The seconds that a delivery waits for the line of its send."""
 MAX_WINDOWS = 4
 """How many windows of messages the monitors of all executions may remember together."""
+MAX_UNPAIRED_EVENTS = 10_000
+"""The most events that are kept to explain why no pair was compared. A longer log gets a general explanation."""
 MAX_PROBLEMS_SHOWN = 20
 MAX_MATCHED_LENGTH = 10_000
 
@@ -169,6 +175,9 @@ class _Follower:
         self.remembered = 0  # messages in all monitors
         self.latest: Window | None = None
         self.tables: list[pa.Table] = []  # the events in `latest`
+        self.unpaired: list[pa.Table] | None = []
+        """The events so far, while the monitors have compared no pair; None once there are too many to keep."""
+        self.unpaired_rows = 0
         self.spans: list[Span] = []  # or its spans
         self.held = self.analysed = 0  # how many of them, and the last line that was analysed
         self.field_error: UsageError | None = None
@@ -300,6 +309,29 @@ class _Follower:
                 self._report([Finding(False, event.line, f"{event.name} failed; give --key, or leave out --follow")])
             elif event.kind == UNCLEAR and event.message in self._get_monitors(execution)[DELIVER].by_id:
                 self._report([Finding(False, event.line, f"no known word says what happens to {event.name}")])
+        self._keep_while_unpaired(table)
+
+    def _keep_while_unpaired(self, table: pa.Table) -> None:
+        """Keep events until the first pair is compared, so that the verdict can say why there was none."""
+        if self.unpaired is None:
+            return
+        self.unpaired.append(table)
+        self.unpaired_rows += table.num_rows
+        # Pairs of receipts stop counting at the log's first delivery, so only pairs of deliveries are final.
+        if (self.pairs and self.checked_kind == DELIVER) or self.unpaired_rows > MAX_UNPAIRED_EVENTS:
+            self.unpaired = None
+
+    def _collect_evidence(self) -> Evidence:
+        """Return the ordered pairs that the window or the monitors have compared, or the cause of their absence."""
+        if self.latest:
+            return self.latest.evidence
+        evidence = Evidence(pairs=self.pairs, is_partial=self.unpaired is None)
+        if not self.pairs and self.unpaired:
+            table = pa.concat_tables(self.unpaired)
+            table = table.filter(pc.not_equal(table["kind"], IGNORED)).sort_by("line")
+            for name, select_rows in group_by_execution(table):
+                evidence.add(name, 0, analyse_execution(name, select_rows(table), self.options.words).why_no_pairs)
+        return evidence
 
     def _get_monitors(self, execution: str) -> dict[int, Monitor]:
         found = self.monitors.pop(execution, None)  # inserted again below, as the most recently used
@@ -351,28 +383,43 @@ class _Follower:
             raise unknown_field_error("key", self.rules.key, self.form.layout.examples)
         self._stop_waiting(self.line)
 
-    def report_verdict(self, doubts: list[str]) -> int:
-        """Emit the final line, with all doubts, and return the exit code."""
-        doubts += self.stats.doubts()
+    def _find_doubts(self) -> Iterator[str]:
+        """Yield the reasons why a part of the log was not checked."""
+        yield from self.stats.doubts()
         if self.problems:
-            doubts.append(f"{counted(self.problems, 'line')} could not be checked")
-        doubts += self.latest.doubts.values() if self.latest else ()
+            yield f"{counted(self.problems, 'line')} could not be checked"
+        if self.latest:
+            yield from self.latest.doubts.values()
         silent = self.processes_by_kind[RECEIVE] - self.processes_by_kind[DELIVER]
         if self.checked_kind == DELIVER and silent:
-            doubts.append(f"{shorten(min(silent))} logs only receipts; if they are its deliveries, give --deliver WORD")
+            yield f"{shorten(min(silent))} logs only receipts; if they are its deliveries, give --deliver WORD"
         if not self.deliveries:
-            doubts.append("no message with both its send and a delivery was found; give --field or --parser")
+            yield "no message with both its send and a delivery was found; give --field or --parser"
         elif max(len(self.stats.processes), self.latest.processes if self.latest else 0) < 2:
-            doubts.append(ONE_PROCESS_HINT)
+            yield ONE_PROCESS_HINT
+
+    def _describe_coverage(self, evidence: Evidence) -> list[str]:
+        """Return the clauses that end a "holds". A window that has moved counts some pairs twice, so it has none."""
+        if self.latest:
+            return [] if self.latest.has_dropped else [format_coverage(evidence, self.latest.totals, self.rules)]
+        if self.stats.keys and evidence.pairs:
+            return [format_pair_count(evidence), "not compared: one key at different replicas (--key)"]
+        return [format_pair_count(evidence)]
+
+    def report_verdict(self, doubts: list[str]) -> int:
+        """Emit the final line, with these doubts and all others, and return the exit code."""
+        doubts = [*doubts, *self._find_doubts()]
         deliveries = counted(self.deliveries, "delivery", "deliveries")
         if self.violations:
-            how = "came too early" + " or raced" * bool(self.rules.key)
+            how = "came too early or raced" if self.rules.key else "came too early"
             self.emit("; ".join([f"violated: {self.violations:,} of {deliveries} {how}", *doubts]))
             return VIOLATED
-        if self.latest and not doubts and not self.latest.has_dropped:
-            deliveries += format_coverage(self.latest.totals, self.rules)
-        elif not (self.latest or doubts):
-            deliveries += f"; {counted(self.pairs, 'ordered pair')} compared"
-            deliveries += "; not compared: one key at different replicas (--key)" * bool(self.stats.keys)
-        self.emit("; ".join([f"{'incomplete' if doubts else 'holds'}: no violation in {deliveries}", *doubts]))
-        return INCOMPLETE if doubts else HOLDS
+        if not doubts:
+            evidence = self._collect_evidence()
+            checked = evidence.check()
+            if checked.verdict == Verdict.HOLDS:
+                self.emit("; ".join([f"holds: no violation in {deliveries}", *self._describe_coverage(evidence)]))
+                return HOLDS
+            doubts = [checked.note]
+        self.emit("; ".join([f"incomplete: no violation in {deliveries}", *doubts]))
+        return INCOMPLETE

@@ -19,6 +19,8 @@ UNCLEAR = 4
 """The kind of an event that has a message id, but an unknown or missing verb."""
 UNMATCHED = "unmatched consumer"
 """The `word` of a consumer span whose message comes from outside the log."""
+UNHANDLED = "received, not handled"
+"""The `word` of a receive span whose message no span of its service handles, although others of its topic are."""
 UNUSABLE_BITS = {"time": 1, "destinations": 2}
 """The bit of each optional field in the column `unusable`."""
 MAX_DISPLAY_LENGTH = 60

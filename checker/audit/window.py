@@ -14,6 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from .evidence import Evidence
 from .execution_analysis import PROBLEM_CODES, Analysis, analyse_execution
 from .findings import describe_finding, format_finding
 from .handler_order import OrderRules, join_pairs
@@ -45,6 +46,7 @@ class Window:
         self.settled = 0  # the last line whose problems and deliveries are counted
         self.next_analysis = 0.0
         self.totals: Counter[str] = Counter()
+        self.evidence = Evidence(rules.key)
         self.doubts: dict[str, str] = {}
         self.processes = 0
         self.has_dropped = False
@@ -72,7 +74,7 @@ class Window:
         self.settled = max(self.settled, settle)
         if keep:
             self.drop(keep)
-            self.has_dropped = True
+            self.has_dropped = self.evidence.is_partial = True
             self.confirmed = (self.confirmed & self.reported.keys()) | found
             self.reported = {finding: line for finding, line in self.reported.items() if line > keep}
         self.next_analysis = time.monotonic() + IDLE_FACTOR * (time.monotonic() - started)
@@ -114,4 +116,4 @@ class Window:
         if guess and len(join_pairs(guess.early, guess.races, guess.undecided).event):
             self.doubts.setdefault("key", "messages of one key may be out of order across replicas; give --key FIELD")
         self.totals.update(analysis.check.not_compared, clocks=analysis.check.uses_clocks)
-        self.totals["ordered_pairs"] += analysis.check.pairs
+        self.evidence.add(analysis.name, analysis.check.pairs, analysis.why_no_pairs)

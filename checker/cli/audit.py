@@ -25,7 +25,7 @@ The manual: docs/guides/auditing.md.
 Exit codes:
   0        every log was understood, and every execution is causally ordered
   12       causal order is violated, handlers of one key race, or the log does not follow --model
-  3        no violation was found, but not everything was understood; the first line says what to do
+  3        no violation was found, but something was not understood or nothing compared; the first line says what to do
   2        wrong options, or a regular expression that exceeds --parse-limit
   153      a log that cannot be read or is of no known format; --out that cannot be written
 
@@ -45,6 +45,7 @@ Problems, by code:
   no-times         replicas, but no times           overlap          handlers end out of order
   clock-skew       clocks contradict --skew         within-skew      too close to tell
   concurrent       sends that may have no order     none-compared    all failed or lack the key
+  two-keys         send and delivery differ in key
 """
 SECONDS_PER_UNIT = {"": 1.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 

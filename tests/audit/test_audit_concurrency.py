@@ -29,7 +29,7 @@ def to_otlp(text):
 @pytest.mark.parametrize(
     ("text", "code", "said"),
     [
-        ("s server q 1 10; s server r 1 11; s send a 2 9 q; s send b 3 5 r", 0, "1 pair that concurrent requests"),
+        ("s server q 1 10; s server r 1 11; s send a 2 9 q; s send b 3 5 r", 3, "so they have no order"),
         ("s server q 1 10; s server r 1 11; s send a 2 3 q; s send b 4 5 r", 3, "concurrent requests"),
         ("s server q 1 10; s server r 4 11; s send a 2 3 q; s send b 5 6 r", 12, "violated"),
         ("s server q 1 10; s server r 11 20; s send a 2 30 q; s send b 14 15 r", 12, "violated"),
@@ -44,6 +44,12 @@ def to_otlp(text):
 def test_a_violation_needs_an_order_that_the_spans_show(tmp_path, key, text, code, said):
     result = precede.audit(write_log(tmp_path, to_otlp(text + REVERSED)), key=key)
     assert (result.exit_code, said in result.as_json()["answer"]) == (code, True), result.as_json()["answer"]
+
+
+def test_sends_that_overlap_may_be_handled_in_any_order(tmp_path):
+    sends = "s server q 1 10; s server r 1 11; s send a 2 9 q; s send b 3 5 r; s send d 20 21; c process pd 60 61 d"
+    answer = precede.audit(write_log(tmp_path, to_otlp(sends + REVERSED))).as_json()["answer"]
+    assert answer.startswith("holds") and "2 ordered pairs compared; not compared: 1 pair that concurrent" in answer
 
 
 def test_handlers_with_equal_times_are_not_reversed(tmp_path):

@@ -28,6 +28,11 @@ from tests.common.oracles.audit_reference import Reference, random_run
 
 LOGS = Path(__file__).parents[1] / "data" / "logs"
 CLEAN_LOG = "".join(TRIANGLE.splitlines(keepends=True)[:3])
+IN_ORDER = "".join(
+    json.dumps({"process": process, "kind": kind, "message": message}) + "\n"
+    for process, kind in (("a", "send"), ("b", "deliver"))
+    for message in ("m1", "m2")
+)
 
 
 def audit_text(folder, text):
@@ -156,7 +161,7 @@ def test_violations_are_found_with_every_clock_notation_and_line_layout(tmp_path
         (TRIANGLE.replace('"process"', '"box"'), "--field process=NAME", "--field process=box", 12),
         (TRIANGLE.rsplit("{", 1)[0].replace("destinations", "for"), "`for` was ignored", "--field to=for", 12),
         ("process,kind,id,time\na,tx,1,1\na,tx,2,2\nb,rx,1,4\nb,rx,2,3", "--order time", "--order time", 12),
-        (CLEAN_LOG + '{"process": "c", "kind": "peek", "message": "m1"}', "`peek` (line 4)", "--other peek", 0),
+        (IN_ORDER + '{"process": "c", "kind": "peek", "message": "m1"}', "`peek` (line 5)", "--other peek", 0),
         (CLEAN_LOG + '{"process": "c", "message": "m1"}', "log:4: events do not say", None, None),
         (CLEAN_LOG + '{"process": "c", "kind": "rx", "message": "m9"}', "log:4: receipts have no sends", None, None),
         (CLEAN_LOG + '{"process": "c", "text": "consumed m1"}', "log:4: events do not say", None, None),
@@ -221,7 +226,8 @@ def test_spans_are_named_by_topic_and_message_id(tmp_path):
 
 def test_a_message_that_only_arrived_is_not_delivered_where_deliveries_are_logged(tmp_path):
     sends = "a sends m1 to b\na sends m2 to b\n"
-    assert audit_text(tmp_path, sends + "b recv m2\nb recv m1\nb delivers m1").exit_code == 0
+    before = "a sends m0 to b\nb delivers m0\n"
+    assert audit_text(tmp_path, before + sends + "b recv m2\nb recv m1\nb delivers m1").exit_code == 0
     assert audit_text(tmp_path, sends + "b recv m1\nb recv m2\nb delivers m2").exit_code == 12
 
 

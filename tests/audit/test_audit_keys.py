@@ -22,8 +22,8 @@ def choose_rules(seed):
     return {"attempt": ("successful", "first", "last")[seed % 3], "skew": (0, 0, 4.5, 12.5)[seed % 4]}
 
 
-def expected_exit_code(keys):
-    return 12 if keys["early"] or keys["race"] else 3 if keys["undecided"] else 0
+def expected_exit_code(keys, pairs):
+    return 12 if keys["early"] or keys["race"] else 3 if keys["undecided"] or not pairs else 0
 
 
 def assert_agrees(document, records, rules, label):
@@ -32,7 +32,7 @@ def assert_agrees(document, records, rules, label):
     decided = keys["early"] | keys["race"]
     assert (found["early"], found["race"], document["ordered_pairs"]) == (keys["early"], keys["race"], pairs), label
     assert found["undecided"] - decided == keys["undecided"] - decided, label
-    return expected_exit_code(keys)
+    return expected_exit_code(keys, pairs)
 
 
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])
@@ -59,9 +59,10 @@ def follow_keys(text, window=1000, size=2000, **rules):
 def test_following_names_the_keys_of_the_oracle(write, seeds):
     for seed in seeds:
         records, rules = random_keyed_run(seed), choose_rules(seed)
-        keys, (code, lines) = check_keys(records, **rules)[0], follow_keys(write(records), **rules)
+        keys, pairs = check_keys(records, **rules)
+        code, lines = follow_keys(write(records), **rules)
         named = set(re.findall(r"violation: .*\(key (\w)", "\n".join(lines)))
-        assert (code, named) == (expected_exit_code(keys), keys["early"] | keys["race"]), (seed, lines)
+        assert (code, named) == (expected_exit_code(keys, pairs), keys["early"] | keys["race"]), (seed, lines)
 
 
 @pytest.mark.sweep
@@ -104,7 +105,7 @@ VERSIONS = "s send 1; s send 2; s send 1 key=j; s send 2 key=j; c consume 1 key=
         (SENDS + "c/1 consume b; c/2 consume a", {}, 3, "no times"),
         (SENDS + "c/1 consume b; c/2 consume a", {"order": "lines"}, 12, "before a"),
         (SENDS + "job-1 consume b time=3; job-2 consume a time=4", {}, 12, "before a at job-2"),
-        (SENDS + "c consume b time=3 group=g; c consume a time=4 group=h", {}, 0, "0 ordered pairs"),
+        (SENDS + "c consume b time=3 group=g; c consume a time=4 group=h", {}, 3, "no consumer gets two"),
         (SENDS + "c consume b time=3 group=g; d consume a time=4 group=g", {}, 12, "before a at d"),
         (SENDS + "c/1 consume a; c/1 consume b; c/2 consume b; c/2 consume a", {}, 12, "at c/2 before a,"),
         (SENDS + "c consume a; c consume b; c consume a; c consume b", {}, 0, "1 ordered pair"),
@@ -193,7 +194,8 @@ def test_an_unknown_field_is_an_error(tmp_path, write, options):
 
 
 def test_following_counts_each_delivery_once_while_the_window_moves():
-    lines = [f"s send {n}a key=k{n}; s send {n}b key=k{n}; c consume {n}a; c consume {n}b" for n in range(60)]
+    steps = ("s send {0}a", "s send {0}b", "c consume {0}a", "c consume {0}b")
+    lines = ["; ".join(f"{step.format(n)} key=k{n}" for step in steps) for n in range(60)]
     assert follow_keys(events(";".join(lines)), 10, 500) == (0, ["holds: no violation in 120 deliveries"])
     lines[30] = "s send x; s send y; c consume y; c consume x"
     code, printed = follow_keys(events(";".join(lines)), 10, 500)

@@ -11,16 +11,17 @@ from precede.checker.audit.sources import ReadOptions
 from precede.checker.audit.stream import follow
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import run_audit, write_log
+from tests.common.fixtures.audit_spans import B_THEN_A, CREATED, ORDERED_PAIR, A, B, span
 
 CASES = Path(__file__).parents[1] / "data" / "telemetry"
 KEY = "messaging.kafka.message.key"
 PER_FILE = r"--together run --send b --deliver d --parser (?<kind>[bd])\s(?:(?<sender>\d+)\s)?(?<message>\d+)"
 EXIT_CODES = {
-    0: f"harmless-redelivery.json, long-poll.json, batch-links.json, create-then-send.json, merged-processes.json, "
-    f"service-over-pod.ndjson, field-ignored.json --field execution={KEY}, field-ignored.json --key {KEY}, "
+    0: f"harmless-redelivery.json, long-poll.json, create-then-send.json, "
+    f"field-ignored.json --field execution={KEY}, field-ignored.json --key {KEY}, "
     "failed-then-redelivered.json --attempt first",
     3: "replicas-one-key.json, handlers-overlap.json, plain-links.json, dropped-links.json, misread-clocks.log, "
-    f"replicas-one-key.json --key {KEY} --skew 20ms",
+    f"replicas-one-key.json --key {KEY} --skew 20ms, batch-links.json, merged-processes.json, service-over-pod.ndjson",
     12: "http-hop.json, retry-republished.json, failed-then-redelivered.json, long-poll-hides.json, "
     "unlinked-consumer.json, hex-case.json, empty-parts.json, other-signals.json, cut-last-line.json, zipkin.json, "
     f"jaeger.json, cloudwatch.json, loki.json, docker-json.json, per-file {PER_FILE}, follow-keys.ndjson --key key, "
@@ -52,28 +53,14 @@ def test_the_report_groups_violations_and_keeps_the_papers_measures_for_verbose(
     assert all(text in verbose and text not in plain for text in ("not synchronous", "bytes that an algorithm"))
 
 
-def test_holds_says_what_was_not_compared(capsys):
+def test_pairs_at_different_replicas_are_counted_as_not_compared(capsys):
     found = run_audit(capsys, CASES / "service-over-pod.ndjson")[1]
-    assert found["answer"].endswith("0 ordered pairs compared; not compared: 1 pair at different replicas")
+    assert found["executions"][0]["not_compared"] == {"replicas": 1} and "different replicas" in found["answer"]
     assert found["logs"][0]["fields"]["instance"] == ["pod"]
 
 
-def span(service, kind, id, start, end=None, parent="", links=(), error=False, **attributes):
-    """Return an OTLP request with one span. `op`, `m` and `topic` are short names of messaging attributes."""
-    names = {"op": "messaging.operation", "m": "messaging.message_id", "topic": "messaging.destination"}
-    own = [{"key": names.get(name, name), "value": {"stringValue": value}} for name, value in attributes.items()]
-    one = {"spanId": id, "parentSpanId": parent, "kind": f"SPAN_KIND_{kind}", "attributes": own}
-    one |= {"startTimeUnixNano": start * 10**6, "endTimeUnixNano": (end or start + 1) * 10**6}
-    one |= {"links": [{"spanId": link} for link in links], "status": {"code": "STATUS_CODE_ERROR"} if error else {}}
-    resource = {"attributes": [{"key": "service.name", "value": {"stringValue": service}}]}
-    return json.dumps({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": [one]}]}]}) + "\n"
-
-
-A, B = span("s", "PRODUCER", "a", 1, m="A", topic="t"), span("s", "PRODUCER", "b", 3, m="B", topic="t")
-B_THEN_A = span("c", "CONSUMER", "1", 50, links="b") + span("c", "CONSUMER", "2", 60, links="a")
 CALLED = span("t", "SERVER", "e", 6, 9, "d") + span("t", "PRODUCER", "a", 7, parent="e")
 CALLED += span("s", "PRODUCER", "b", 20)
-CREATED = span("s", "PRODUCER", "a", 1, op="create") + span("s", "PRODUCER", "b", 3, op="create")
 SPANS = {
     "a reply carries causality": (12, span("s", "CLIENT", "d", 5, 10), CALLED, B_THEN_A),
     "a call that timed out does not": (0, span("s", "CLIENT", "d", 5, 10, error=True), CALLED, B_THEN_A),
@@ -140,7 +127,7 @@ SPANS = {
 @pytest.mark.parametrize("name", SPANS)
 def test_spans_follow_the_conventions(tmp_path, name):
     code, *lines = SPANS[name]
-    result = precede.audit(write_log(tmp_path, "".join(lines)))
+    result = precede.audit(write_log(tmp_path, "".join(lines) + ORDERED_PAIR))
     assert result.exit_code == code, result.as_json()["answer"]
 
 
@@ -180,7 +167,8 @@ def test_zipkin_spans_may_share_an_id_and_have_their_handler_as_a_child(tmp_path
     spans += [zipkin("c", "e", 5010, parentId="a"), zipkin("c", "f", 5000, parentId="d")]
     assert precede.audit(write_log(tmp_path, json.dumps([spans]))).exit_code == 12
     spans += [zipkin("c", "9", 4980, parentId="f")]  # starts before its parent, so 10 microseconds mean nothing
-    assert precede.audit(write_log(tmp_path, json.dumps(spans))).holds
+    (found,) = precede.audit(write_log(tmp_path, json.dumps(spans))).as_json()["executions"]
+    assert (found["early_deliveries"], found["not_compared"]) == (0, {"batches": 1})
 
 
 @pytest.mark.parametrize("rounds", [1, pytest.param(25, marks=pytest.mark.sweep)])

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from ..tables import BROKEN, DELIVER, EVENTS, MAX_NAME_LENGTH, OTHER, RECEIVE, SEND, UNMATCHED, shorten
+from ..tables import BROKEN, DELIVER, EVENTS, MAX_NAME_LENGTH, OTHER, RECEIVE, SEND, UNHANDLED, UNMATCHED, shorten
 from .fields import FAILURE_WORDS, Record, guess_key_field, is_partition, to_string, unknown_field_error
 from .json_documents import read_json_values
 from .records import Skipped
@@ -186,6 +186,7 @@ class SpanEvents:
         self.retried: set[tuple[Span, _Message]] = set()  # handlers that publish their message again
         self.problems: list[tuple[Span, str, str]] = []
         self.outside: list[Span] = []  # handlers that refer to no message
+        self.unhandled: set[Span] = set()
         self.rows: list[tuple[tuple[int, int], Record]] = []
         self._find_messages()
         for span in sorted(self.spans, key=lambda span: self.operation[span] != "receive"):
@@ -445,6 +446,8 @@ class SpanEvents:
         attempts = list(self._find_attempts())
         handled = {(self.process[span], message) for span, message, _ in attempts if self.operation[span] == "process"}
         handled_topics = {(process, message.topic) for process, message in handled}
+        handled_by_service = {(process[:2], message) for process, message in handled}
+        first_sends = self._find_first_sends()
         arrived, handlers = set(), self._find_zipkin_handlers()
         batches |= self._group_imprecise_times([(s, handlers.get(s, s)) for s, _, _ in attempts], batches)
         for span, message, link in attempts:
@@ -458,6 +461,10 @@ class SpanEvents:
             send["execution"] = send["execution"] or self._value("execution", *holders)
             columns = {"message": send["message"], "group": self._value("group", span.attributes)}
             columns |= {"batch": batches[span], "execution": send["execution"]}
+            if len(self.consumed[span]) == 1:
+                columns["key"] = self._key(message, link, span.attributes) or self.keys_nearby.get(span)
+            else:
+                columns["key"] = self._key(message, link)
             order = 3 if message.send and message.send.start == span.start else 0  # not before its own send
             if self.operation[span] == "process":
                 run = handlers.get(span, span)
@@ -465,10 +472,24 @@ class SpanEvents:
                 failed = self._has_failed(span) or run.failed or (span, message) in self.retried
                 self._add_row(span, run.start, DELIVER, order, end=end / 1e9, failed=failed, **columns)
             elif (copy[0], message.topic) not in handled_topics:
-                self._add_row(span, span.end, DELIVER, order, **columns)
+                sent = first_sends.get(span, span.end)
+                is_callback = len(self.consumed[span]) == 1 and message.context.start < sent < span.end
+                self._add_row(span, sent if is_callback else span.end, DELIVER, order, **columns)
+            elif (copy[0][:2], message) not in handled_by_service:
+                self.unhandled.add(span)
             elif copy in handled and copy not in arrived and span.end <= message.handlers[-1].start:
                 arrived.add(copy)
                 self._add_row(span, span.end, RECEIVE, -1, **columns)
+
+    def _find_first_sends(self) -> dict[Span, int]:
+        """Return the time of the first send inside each receive span."""
+        first: dict[Span, int] = {}
+        for span in self.spans:
+            if self.operation[span] == "send":
+                for ancestor in self._local_ancestors(span):
+                    if self.operation[ancestor] == "receive":
+                        first.setdefault(ancestor, span.start)
+        return first
 
     def _find_repeated_sends(self) -> set[_Message]:
         """Return the unhandled twins of handled messages, where a framework and its client both trace one send."""
@@ -566,7 +587,8 @@ class SpanEvents:
             outside, shown = set(self.outside), {(row["file"], row["line"]) for _, row in self.rows}
             for span in self.spans:
                 if (span.file, span.line) not in shown:
-                    self._add_row(span, span.start, OTHER, word=UNMATCHED if span in outside else None)
+                    word = UNMATCHED if span in outside else UNHANDLED if span in self.unhandled else None
+                    self._add_row(span, span.start, OTHER, word=word)
         rows = [row for _, row in sorted(self.rows, key=lambda one: one[0])]
         problems = [(span.file, span.line, code, text) for span, code, text in self.problems]
         for file, line, code, text in [*problems, *((file, line, None, text) for file, line, text in broken)]:

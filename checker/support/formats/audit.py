@@ -62,6 +62,7 @@ AUDIT = Format(
         "events_total": "their events",
         "problems_total": "the number of problems in all executions",
         "ordered_pairs_total": "the ordered pairs that were compared in all executions",
+        "evaluated": "the instances that could have violated causal order: the same as `ordered_pairs_total`",
         "key": "the field of --key, or null",
         "attempt": "which attempt of a message counts: first, last or successful",
         "skew": "the tolerance between the clocks of two processes, in seconds",
@@ -149,10 +150,15 @@ AUDIT = Format(
         "executions[].model.explanation": "the same in a sentence",
         "executions[].model.file": "the log with the first event that the model does not allow, or null",
         "executions[].model.line": "the line of that event, or null",
+        "executions[].model.evaluated": "the deliveries that were put to the model; null if stored before version 0.6",
         "executions[].notes": "remarks",
         "executions[].ordered_pairs": "pairs of deliveries that had to be in order, and were compared",
+        "executions[].why_no_pairs": "why an execution with deliveries and without a violation has no ordered pair: "
+        "distinct-keys, keyless, unordered-keys, processes, replicas, failed, concurrent, batches (all these make it "
+        "incomplete), unhandled, unmatched, undelivered, local, different-consumers, many-senders, "
+        "clocked-exchange, unrelated; or null",
         "executions[].not_compared": "counts by cause: replicas, processes, batches (these three count pairs), "
-        "overlaps, failed, unmatched, keyless, unconsumed",
+        "overlaps, failed, unmatched, unhandled, keyless, unconsumed",
         "executions[].compares_clocks": "whether different replicas were compared by their clocks",
         "executions[].races": "with --key: handlers that start while another of their key runs",
         "executions[].groups": "the findings by consumer and topic; of each kind, the 100 largest groups",
