@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from itertools import pairwise, product
 
+from precede.checker.support.verdicts import Verdict, require_evidence
 from .statistics import Estimate, NothingMeasured, ResultRows, Row, estimate_mean, find_crossing, fit_exponent
 from .studies import LOADS
 
@@ -28,12 +29,14 @@ PRS_BREAK_EVEN = 4 / 6
 @dataclass(frozen=True)
 class ClaimResult:
     """The verdict on a claim, and in `figures` the numbers behind it. The verdict is holds, fails, no data, open (see
-    `Claim`), or undecided (an interval contains the limit, or there is only one seed)."""
+    `Claim`), or undecided (an interval contains the limit, or there is only one seed). `evaluated` counts the finished
+    simulations from which the figures come."""
 
     claim: str
     criterion: str
     verdict: str
     figures: str
+    evaluated: int = 0
 
 
 class MissingPoint(LookupError):
@@ -58,6 +61,9 @@ class Claim:
 def evaluate_claims(rows: ResultRows, missing: int = 0) -> list[ClaimResult]:
     """Evaluate all claims on the rows of one group. If any points are `missing`, no claim is decided, because each
     claim is about all points."""
+    checked = require_evidence(Verdict.HOLDS, len(rows), reason="no point is finished", remedy="run the study first")
+    if checked.verdict != Verdict.HOLDS:
+        return [ClaimResult(claim.id, claim.criterion, UNKNOWN, checked.note) for claim in CLAIMS]
     results = []
     for claim in CLAIMS:
         try:
@@ -70,7 +76,7 @@ def evaluate_claims(rows: ResultRows, missing: int = 0) -> list[ClaimResult]:
             verdict, figures = UNDECIDED, f"{figures}; {missing} points are missing"
         elif verdict == VIOLATED and claim.doubt:
             verdict, figures = OPEN, f"{figures}; {claim.doubt}"
-        results.append(ClaimResult(claim.id, claim.criterion, verdict, figures))
+        results.append(ClaimResult(claim.id, claim.criterion, verdict, figures, 0 if verdict == UNKNOWN else len(rows)))
     return results
 
 
@@ -93,18 +99,30 @@ def _ratio_by_seed(rows: ResultRows, one: str, other: str, load: str, n: int, me
 
 def _check_limit(estimates: list[tuple[str, Estimate]], limit: float, below: bool = True) -> tuple[str, str]:
     """Check that all intervals lie below (or above) `limit`. Return the verdict, and a text on the worst estimate."""
-    sign = 1 if below else -1
-    verdicts = [
-        UNDECIDED if e.seeds < 2
-        else HOLDS if sign * (e.high if below else e.low) < sign * limit
-        else VIOLATED if sign * (e.low if below else e.high) > sign * limit
-        else UNDECIDED
-        for _, e in estimates
-    ]  # fmt: skip
-    verdict = VIOLATED if VIOLATED in verdicts else UNDECIDED if UNDECIDED in verdicts else HOLDS
-    where, worst = max(estimates, key=lambda named: sign * named[1].mean)
+    if not estimates:
+        raise MissingPoint("there is no finished point of unicast or multicast")
+    verdicts = {_compare_with_limit(estimate, limit, below) for _, estimate in estimates}
+    verdict = next(verdict for verdict in (VIOLATED, UNDECIDED, HOLDS) if verdict in verdicts)
+    means = [estimate.mean for _, estimate in estimates]
+    where, worst = estimates[means.index(max(means) if below else min(means))]
     note = _single_seed_note(e for _, e in estimates)
     return verdict, f"{'largest' if below else 'smallest'}: {worst.format(3)} ({where}){note}"
+
+
+def _compare_with_limit(estimate: Estimate, limit: float, below: bool) -> str:
+    """Return whether an interval lies on the claimed side of `limit`, on the other side, or contains it."""
+    is_below, is_above = estimate.high < limit, estimate.low > limit
+    if estimate.seeds < 2 or not (is_below or is_above):
+        return UNDECIDED
+    return HOLDS if is_below == below else VIOLATED
+
+
+def _require_sizes(rows: ResultRows) -> list[int]:
+    """Return the numbers of processes for a claim about growth. Raises MissingPoint if there are fewer than two."""
+    sizes = rows.values("processes")
+    if len(sizes) < 2:
+        raise MissingPoint("growth shows only in finished points with different numbers of processes")
+    return sizes
 
 
 def _single_seed_note(estimates: Iterable[Estimate]) -> str:
@@ -169,7 +187,7 @@ def _check_break_even(rows: ResultRows) -> tuple[str, str]:
     """Check that PRS's dependents, as a share of n^2, grow with n and end near `PRS_BREAK_EVEN`."""
     texts, verdicts, seed_note = [], [], ""
     for load in _available_loads(rows):
-        sizes = rows.values("processes")
+        sizes = _require_sizes(rows)
         shares = [_select_point(rows, "prs", load, n).mean(lambda row, n=n: row["units"] / n**2) for n in sizes]  # type: ignore[misc]
         grows = all(a.mean < b.mean for a, b in pairwise(shares))
         near = 0.8 * PRS_BREAK_EVEN <= shares[-1].mean <= 1.25 * PRS_BREAK_EVEN
@@ -183,7 +201,7 @@ def _check_break_even(rows: ResultRows) -> tuple[str, str]:
 
 def _check_prs_overtakes_rst(rows: ResultRows) -> tuple[str, str]:
     """Check the number of processes at which PRS's bytes pass those of RST, in unicast."""
-    sizes = rows.values("processes")
+    sizes = _require_sizes(rows)
     seeds = rows.values("seed")
     ratios = {n: _prs_ratio_by_seed(rows, n) for n in sizes}
     by_seed = (find_crossing(sizes, [ratios[n][seed] for n in sizes]) for seed in seeds)
@@ -209,7 +227,7 @@ def _jang_grows_linearly(metric: str) -> Callable[[ResultRows], tuple[str, str]]
     def check(rows: ResultRows) -> tuple[str, str]:
         exponents = []
         for load in _available_loads(rows):
-            sizes = rows.values("processes")
+            sizes = _require_sizes(rows)
             by_seed = [_select_point(rows, "jang", load, n).by_seed(metric) for n in sizes]
             exponents.append((load, estimate_mean(fit_exponent(sizes, [x[s] for x in by_seed]) for s in by_seed[0])))
         verdict, _ = _check_limit(exponents, MAX_LINEAR_EXPONENT)

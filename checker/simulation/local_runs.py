@@ -20,10 +20,10 @@ from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError
 from precede.checker.support.formats import SIMULATION
 from precede.models import Model
-from .outcome import COMPONENT_METRICS, COUNTS, compute_run_metrics
+from .outcome import COMPONENT_METRICS, COUNTS, compute_run_metrics, explain_missing_evidence
 from .workload import Workload, generate_schedule
 
-SUMMED_METRICS = (*COUNTS, "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
+SUMMED_METRICS = (*COUNTS, "evaluated", "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
 NO_SENDS = (
     "\nNo send fell into the time in which every process is measured, so there is no figure per send: measure more "
     "copies (--measured)."
@@ -60,6 +60,8 @@ class SimulationResult(JobResult):
         yield from format_table([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
         if not self.figures["sends"]:
             yield NO_SENDS
+        if note := explain_missing_evidence(self.figures.get("evaluated"), self.workload.dependence):
+            yield f"\nAs to the order of deliveries, {note}."
         if seeds and self.requested_runs > 1:
             yield f"\n{len(seeds):,} of {runs:,} runs went wrong, first that of --seed {seeds[0]}."
         if self.figures.get("runs_cut_off"):
@@ -142,7 +144,7 @@ def simulate_once(loaded: LoadedModel, load: Workload, engine: str) -> dict[str,
     if violations.never_delivered and type(loaded.model).joint is not Model.joint:
         raise ModelError(f"{loaded.name}: messages were never delivered, but a simulation takes no joint steps")
     metrics = compute_run_metrics(schedule, outcome, truth)
-    counts = violations._asdict() | {"runs_cut_off": int(simulation.is_cut_off)}
+    counts = violations._asdict() | {"evaluated": simulation.evaluated, "runs_cut_off": int(simulation.is_cut_off)}
     return counts | {name: value for name, value in metrics.items() if name not in COMPONENT_METRICS}
 
 

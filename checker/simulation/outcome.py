@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from precede.checker.support.verdicts import Verdict, require_evidence
 from .workload import Schedule
 
 COUNTS = ("causal_order_violations", "duplicates", "never_delivered")
@@ -55,6 +56,17 @@ class Outcome:
     signal_times: NDArray[np.float64]  # [g]: (sent, received or -1)
     signal_sizes: NDArray[np.int64]  # [g]: (units, bytes)
     seconds: float  # CPU time
+
+
+def explain_missing_evidence(evaluated: int | None, dependence: float | None) -> str:
+    """Return why runs without an early delivery say nothing about order; "" if they do, or order was not checked.
+
+    `evaluated` counts the deliveries that could have been too early. `dependence` is that of a semantic model's load.
+    """
+    if evaluated is None:
+        return ""
+    remedy = "give a larger --measured" if dependence is None else "give a larger --measured or --dependence"
+    return require_evidence(Verdict.HOLDS, evaluated, reason="no message had to follow another", remedy=remedy).note
 
 
 def null_unmeasured(row: dict[str, Any], algorithm: str | None, truth: str) -> dict[str, Any]:

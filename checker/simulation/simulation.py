@@ -49,6 +49,7 @@ class PastTracker:
         self.before: dict[int, int] = {}
         """For each message, the messages that precede it."""
         self.outstanding = [0] * schedule.processes  # per process: the messages sent to it and not yet delivered
+        self.addressed = [0] * schedule.processes  # per process: all messages sent to it
 
     def record_send(self, p: int, m: int) -> None:
         """Record that process p sends message m."""
@@ -57,6 +58,7 @@ class PastTracker:
             self.known[p - 1] = self.before[m] | 1 << m
             for d in self.schedule.dest[self.schedule.first[m] : self.schedule.first[m + 1]]:
                 self.outstanding[d] |= 1 << m
+                self.addressed[d] |= 1 << m
 
     def record_delivery(self, p: int, c: int) -> None:
         """Record that process p delivers copy c."""
@@ -64,6 +66,10 @@ class PastTracker:
             m = int(self.schedule.message[c])
             self.outstanding[p - 1] &= ~(1 << m)
             self.known[p - 1] = self.before[m] | 1 << m | (self.known[p - 1] if self.truth == "causal" else 0)
+
+    def has_predecessor(self, p: int, m: int) -> bool:
+        """Return whether some message to p must precede m, so that p could deliver m too early."""
+        return bool(self.before[m] & self.addressed[p - 1])
 
     def is_deliverable(self, p: int, m: int) -> bool:
         """Return whether p has delivered every message to it that must precede m."""
@@ -195,6 +201,7 @@ class Simulation:
         """For each process, the copies that have arrived but are not yet delivered."""
         self.timers: dict[int, InTransit] = {}
         self.too_early = self.duplicates = self.packets_in_transit = 0
+        self.evaluated = 0  # the deliveries that could have been too early
         self.is_cut_off = False
 
     def run(self) -> Outcome:
@@ -355,7 +362,11 @@ class Simulation:
         if self.delivered[c] >= 0:
             self.duplicates += 1
             return
-        self.too_early += self.truth != "none" and not self.pasts.is_deliverable(p, int(self.schedule.message[c]))
+        m = int(self.schedule.message[c])
+        if self.truth != "none" and self.pasts.has_predecessor(p, m):
+            self.evaluated += 1
+            if not self.pasts.is_deliverable(p, m):
+                self.too_early += 1
         self.delivered[c] = now
         self.held[p - 1].discard(c)
         self.order.append(c)

@@ -84,7 +84,7 @@ def test_acknowledgements_and_the_wait_at_the_sender_count():
 def test_a_model_of_the_user_gets_a_table_a_figure_and_progress_in_a_pipe(compare, monkeypatch):
     monkeypatch.setattr(figure, "render_figure", REAL_RENDER_FIGURE)
     code, out, err = compare("mine.py:Mine rst --delay-shape constant --header 28 --json runs.json")
-    assert code == 0 and err.startswith("run 1 of 4") and "each number in a packet counts as 4 bytes" in out
+    assert code == 0 and err.startswith("run 1 of 4") and "a number counts as 4 bytes" in out
     rows = csv.DictReader(Path("comparison/table.csv").read_text().splitlines())
     means = {(row["model"], row["figure"]): float(row["mean"]) for row in rows}
     assert [means["mine.py:Mine", x] for x in ("bytes", "latency, ms", "memory, bytes")] == [28 + 12, 100, 12]

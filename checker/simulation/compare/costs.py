@@ -8,8 +8,7 @@ algorithm.
 from __future__ import annotations
 
 import time
-from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from statistics import fmean
 from typing import Any, NamedTuple
@@ -17,16 +16,14 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from precede.checker.core.loading import LoadedModel
-from precede.checker.core.model_calls.values import named_fields
 from precede.models import Model, Packet, Signal
 from precede.models.sa import SA
 from ..kernels import simulate
 from ..outcome import COUNTS, Outcome
 from ..simulation import Simulation
 from ..workload import Floats, Schedule, Workload
+from .value_sizes import NUMBER_BYTES, estimate_size
 
-NUMBER_BYTES = 4
-"""The bytes counted for one number in a state."""
 MEMORY_SAMPLES = 8
 """How many times a run measures memory."""
 MAX_SAMPLED_PROCESSES = 32
@@ -43,6 +40,7 @@ class RunMeasurements(NamedTuple):
     seconds: float | None  # CPU time, if measured
     is_cut_off: bool = False
     are_bytes_estimated: bool = False
+    evaluated: int | None = None  # the deliveries that could have been too early; None: the order was not checked
 
 
 def measured_messages(schedule: Schedule, load: Workload) -> range:
@@ -75,6 +73,7 @@ def compute_metrics(schedule: Schedule, messages: range, run: RunMeasurements) -
         "copies": len(schedule.dest),
         "cut_off": run.is_cut_off,
         "bytes_estimated": run.are_bytes_estimated,
+        "evaluated": run.evaluated,
         **run.counts,
     }
 
@@ -100,19 +99,6 @@ def _traffic_metrics(schedule: Schedule, messages: range, run: RunMeasurements) 
 
 MAX_CHECKED_MESSAGES = 100_000
 """The most messages for which the delivery order is checked; the check needs quadratic memory."""
-
-
-def count_numbers(value: Any) -> int:
-    """Count the numbers and other scalar values in a state, at any depth."""
-    if isinstance(value, int):
-        return 1
-    if isinstance(value, tuple | frozenset | list | set | deque):
-        return sum(map(count_numbers, value))
-    if isinstance(value, Mapping):
-        return count_numbers(tuple(value.items()))
-    if named := named_fields(value):
-        return sum(map(count_numbers, named.values()))
-    return int(getattr(value, "size", value is not None))  # the items of a NumPy array
 
 
 class MeasuredSimulation(Simulation):
@@ -142,7 +128,10 @@ class MeasuredSimulation(Simulation):
         outcome, violations = self.run_with_violations()
         counts = violations._asdict() | ({"causal_order_violations": None} if self.truth == "none" else {})
         seconds = outcome.seconds - self.measuring_seconds
-        return RunMeasurements(outcome, self.left_at, self.memory, counts, seconds, self.is_cut_off, self.has_estimated)
+        evaluated = None if self.truth == "none" else self.evaluated
+        return RunMeasurements(
+            outcome, self.left_at, self.memory, counts, seconds, self.is_cut_off, self.has_estimated, evaluated
+        )
 
     def advance(self, now: float, p: int) -> None:
         """Sample the memory if a sampled message is about to be sent, then advance process `p`."""
@@ -156,10 +145,11 @@ class MeasuredSimulation(Simulation):
     def measure_memory(self, m: int) -> float:
         """Return the mean bytes per process before send `m`: state, buffered copies and blocked sends."""
         n, first = self.schedule.processes, self.schedule.first
-        state = fmean(count_numbers(self.states[p]) for p in sample_processes(n, m))
+        state = fmean(estimate_size(self.states[p]) for p in sample_processes(n, m))
         waiting = sum(int(self.bytes[t.copy]) for transits in self.waiting for t in transits if t.copy >= 0)
+        # A blocked send takes a number for its sender, its own number and each destination.
         blocked_numbers = sum(2 + int(first[x + 1] - first[x]) for queue in self.queued for x in queue if x != m)
-        return NUMBER_BYTES * (state + blocked_numbers / n) + waiting / n
+        return state + NUMBER_BYTES * blocked_numbers / n + waiting / n
 
     def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
         """Record when a copy first leaves. If the model does not report the packet's size, estimate it."""
@@ -174,9 +164,9 @@ class MeasuredSimulation(Simulation):
             self.signals[-1] = (*self.signals[-1][:3], self.estimate_bytes(packet))
 
     def estimate_bytes(self, packet: Packet | Signal) -> int:
-        """Estimate the size of a packet's control information by counting its numbers, as for a state."""
+        """Estimate the size of a packet's control information from its contents, as for a state."""
         self.has_estimated = True
-        return NUMBER_BYTES * count_numbers(packet.control)
+        return estimate_size(packet.control)
 
     def record_false_waits(self, now: float, p: int) -> None:
         """Do nothing: a comparison does not report false (needless) waits."""
@@ -208,13 +198,14 @@ def run_kernel(
     name, n, model = KERNEL_BY_MODEL[loaded.name], schedule.processes, loaded.model
     send_index = np.flatnonzero(schedule.events >= 0)
     message_at = {int(send_index[m]): m for m in memory_samples}
-    numbers: dict[int, float] = dict.fromkeys(memory_samples, count_numbers(model.start(1, n)))
+    state_bytes: dict[int, float] = dict.fromkeys(memory_samples, estimate_size(model.start(1, n)))
 
     def on_pause(index: int, state: Any) -> None:
         on_progress(index / len(schedule.events))
         if name in VARIABLE_SIZE_KERNELS and index in message_at:
             m = message_at[index]
-            numbers[m] = fmean(_count_state_numbers(state[0], p, n) for p in sample_processes(n, m))
+            numbers = fmean(_count_state_numbers(state[0], p, n) for p in sample_processes(n, m))
+            state_bytes[m] = NUMBER_BYTES * numbers
 
     uses_stand_in = name == "rst" and n > MAX_RST_PROCESSES  # Jang's kernel runs in place of RST's
     if isinstance(model, SA):
@@ -227,7 +218,7 @@ def run_kernel(
     memory = []
     for m in memory_samples:
         waiting = (schedule.arrived < schedule.sent[m]) & (outcome.delivered >= schedule.sent[m])
-        memory.append(NUMBER_BYTES * numbers[m] + int(outcome.bytes[waiting].sum(dtype=np.int64)) / n)
+        memory.append(state_bytes[m] + int(outcome.bytes[waiting].sum(dtype=np.int64)) / n)
     seconds = None if uses_stand_in else outcome.seconds
     return RunMeasurements(outcome, schedule.sent[schedule.message], memory, dict.fromkeys(COUNTS), seconds)
 

@@ -10,9 +10,10 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.render.report import format_table
-from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
+from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_bytes, write_text
 from precede.checker.support.formats import STUDY_COMPARISON
+from precede.checker.support.verdicts import worst_exit_code
 from ..statistics import Row
 from ..workload import Workload
 from . import plan, summary
@@ -66,6 +67,7 @@ class LoadComparison:
         if not self.rows:
             raise KeyboardInterrupt
         self.points = summary.aggregate_points(self.rows, self.names, self.header)
+        self.unchecked = summary.find_unchecked_models(self.rows, self.workload["dependence"])
         self.missing = len(self.tasks) - len(self.rows)
         if self.missing:
             done = f"{len(self.rows)} of {len(self.tasks)} runs"
@@ -82,16 +84,17 @@ class LoadComparison:
 
     @property
     def exit_code(self) -> int:
-        """12 for an early or repeated delivery, 11 for a missing one, 3 if a run is missing or was cut off, else 0."""
+        """12 for an early or repeated delivery, 11 for a missing one, 3 if something was not checked, else 0."""
         early, again, never = (summary.count_violations(self.rows, name) for name in summary.VIOLATION_LABELS)
-        is_short = self.missing or any(row["cut_off"] for row in self.rows)
-        return VIOLATED if early or again else STUCK if never else INCOMPLETE if is_short else HOLDS
+        is_cut_off = any(row["cut_off"] for row in self.rows)
+        found = {VIOLATED: early or again, STUCK: never, INCOMPLETE: self.missing or is_cut_off or self.unchecked}
+        return worst_exit_code(code for code in found if found[code])
 
     def lines(self) -> list[Text | str]:
         """Return the caption, the table of means, and the remarks."""
         rows = summary.table_rows(self.points, self.columns)
         cells = format_table(rows, right=[0, 1, *range(3, 3 + len(self.columns))])
-        return [*self.caption, "", *cells, "", *summary.format_remarks(self.points)]
+        return [*self.caption, "", *cells, "", *summary.format_remarks(self.points), *self.unchecked]
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede study compare`."""

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import csv
 import io
+from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from precede.checker.core.loading import LoadedModel
 from precede.checker.support.files import escape_csv_formula
-from ..outcome import COUNTS
+from ..outcome import COUNTS, explain_missing_evidence
 from ..plotting import SENDER_BYTES_NOTE, format_estimate
 from ..statistics import Estimate, Row, estimate_mean
 from ..workload import Workload
+from .value_sizes import SIZE_RULE
 
 COLUMNS = {
     "bytes": ("bytes", 1),
@@ -97,8 +99,12 @@ def table_rows(points: Sequence[Point], columns: Sequence[str]) -> list[list[str
     cells = [["delay, s", "n", "model", *(COLUMNS[name][0] for name in columns), ""]]
     for point in points:
         values = [format_estimate(point.means[name]) if name in point.means else "not measured" for name in columns]
-        marks = ["violated"] * point.has_violations + ["growing"] * point.is_growing
-        marks += ["compiled"] * ("processor_seconds" in columns and point.runs[0]["engine"] == "kernel")
+        applies = {
+            "violated": point.has_violations,
+            "growing": point.is_growing,
+            "compiled": "processor_seconds" in columns and point.runs[0]["engine"] == "kernel",
+        }
+        marks = [mark for mark in applies if applies[mark]]
         cells.append([f"{point.delay:g}", str(point.processes), point.model, *values, ", ".join(marks)])
     return cells
 
@@ -115,7 +121,7 @@ def format_remarks(points: Sequence[Point]) -> list[str]:
         if any(run["cut_off"] for run in runs):
             lines.append(f"incomplete: {model} sent so many packets that a run was cut off.")
         if any(run["bytes_estimated"] for run in runs):
-            lines.append(f"{model} lacks control_bytes or signal_bytes, so each number in a packet counts as 4 bytes.")
+            lines.append(f"{model} lacks control_bytes or signal_bytes, so in its packets {SIZE_RULE}.")
         if any(run["engine"] == "model" and run[COUNTS[0]] is None for run in runs):
             lines.append(f"{model}: a run was too long for its order of deliveries to be checked.")
     if any(point.is_growing for point in points):
@@ -124,6 +130,18 @@ def format_remarks(points: Sequence[Point]) -> list[str]:
             "again, the algorithm cannot keep up with this load."
         )
     return lines
+
+
+def find_unchecked_models(rows: Sequence[Row], dependence: float | None) -> list[str]:
+    """Return a line for each model whose order was checked, but in no delivery that could have been too early."""
+    if dependence == 0:  # this load asks for costs without any order
+        return []
+    evaluated: Counter[str] = Counter()
+    for row in rows:
+        if row.get("evaluated") is not None and not row["never_delivered"]:
+            evaluated[row["model"]] += row["evaluated"]
+    notes = {model: explain_missing_evidence(count, dependence) for model, count in evaluated.items()}
+    return [f"incomplete: {model}: {note}." for model, note in notes.items() if note]
 
 
 def format_csv(points: Sequence[Point]) -> str:

@@ -1,0 +1,91 @@
+"""Estimate the bytes that a Python value would take in a packet or in memory, for models that give no sizes.
+
+Only contents count, as in the papers' own figures: no lengths of lists, names of fields, or overhead of Python objects.
+"""
+
+from __future__ import annotations
+
+import pickle
+from array import array
+from collections import UserString
+from collections.abc import Mapping, Sequence, Set
+from dataclasses import is_dataclass
+from datetime import date, time, timedelta
+from decimal import Decimal
+from enum import Enum
+from fractions import Fraction
+from types import BuiltinFunctionType, FunctionType
+from typing import Any
+from uuid import UUID
+
+import numpy as np
+
+from precede.checker.core.model_calls.values import attributes_of
+
+NUMBER_BYTES = 4
+"""The least size of an integer, and the size of a tag such as a member of an enum. The papers count clocks so."""
+FLOAT_BYTES = 8
+FIXED_SIZES: tuple[tuple[Any, int], ...] = (
+    (Enum | type | FunctionType | BuiltinFunctionType, NUMBER_BYTES),
+    (float | date | time | timedelta, FLOAT_BYTES),
+    (complex, 2 * FLOAT_BYTES),
+    (UUID, 16),
+)
+"""The types whose values all have one size. Enums come first, because a member may also be an int or a string."""
+SIZE_RULE = "a number counts as 4 bytes or what it needs, a float as 8, and a string as its length in UTF-8"
+
+
+def estimate_size(value: Any) -> int:
+    """Return the size of a state or of control information in bytes, at any depth. None takes no space."""
+    if type(value) is int:  # by far the most common value, so it is tested first
+        return _integer_size(value)
+    if value is None:
+        return 0
+    if isinstance(value, tuple | frozenset) and not isinstance(value, Enum):
+        return sum(map(estimate_size, value))
+    for types, size in FIXED_SIZES:
+        if isinstance(value, types):
+            return size
+    if isinstance(value, int):
+        return _integer_size(value)
+    if isinstance(value, str):
+        return len(value.encode(errors="surrogatepass"))
+    if isinstance(value, bytes | bytearray | memoryview):
+        return memoryview(value).nbytes
+    if isinstance(value, np.ndarray | np.generic | array):
+        return _array_size(np.asarray(value))
+    return _composite_size(value)
+
+
+def _integer_size(number: int) -> int:
+    """A hash or a bit mask may be an integer of any length."""
+    return max(NUMBER_BYTES, (number.bit_length() + 7) // 8)
+
+
+def _array_size(items: np.ndarray[Any, Any]) -> int:
+    """Count an array like a list, so that NumPy's default of 64 bits costs nothing, unless its items are narrower."""
+    as_list = estimate_size(items.tolist())
+    return as_list if items.dtype.hasobject else min(as_list, items.nbytes)
+
+
+def _composite_size(value: Any) -> int:
+    if isinstance(value, range):
+        return estimate_size((value.start, value.stop, value.step))
+    if isinstance(value, Fraction):
+        return estimate_size((value.numerator, value.denominator))
+    if isinstance(value, Decimal):
+        return max(FLOAT_BYTES, len(value.as_tuple().digits) // 2)  # two decimal digits fit into a byte
+    if isinstance(value, UserString):  # its items are such strings again, without end
+        return estimate_size(value.data)
+    if isinstance(value, Mapping):
+        return sum(estimate_size(key) + estimate_size(item) for key, item in value.items())
+    if isinstance(value, Set | Sequence):
+        return sum(map(estimate_size, value))
+    if attributes := attributes_of(value):
+        return sum(map(estimate_size, attributes.values()))
+    if is_dataclass(value) or hasattr(value, "__dict__"):  # an object without fields is only a tag
+        return NUMBER_BYTES
+    try:
+        return len(pickle.dumps(value))  # an object of an extension module shows its contents in no other way
+    except (pickle.PicklingError, TypeError, AttributeError):
+        return NUMBER_BYTES
