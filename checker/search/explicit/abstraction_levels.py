@@ -1,6 +1,6 @@
 """Kernels that abstract causal pasts: they merge send events that differ only in details that a check does not need.
 
-The abstraction level, which the code calls the *weight*, says how much a past keeps about each send event:
+The abstraction level (`Sends.level`) says how much a past keeps about each send event:
 
 - FULL: the event with its whole past.
 - LIGHT: only the sender, and the destinations of this message and of the sender's earlier messages.
@@ -42,7 +42,7 @@ def find_representative(pasts: Pasts, sends: Sends, event: int) -> int:
 
     `sends.kinds` is an open-addressing hash table of the representatives, each stored as its number plus 1.
     """
-    if sends.weight[0] == FULL:
+    if sends.level[0] == FULL:
         return event
     hash = mix(mix(mix(np.uint64(8), sends.sender[event]), sends.dests[event]), previous_send(pasts, sends, event))
     mask = np.uint64(len(sends.kinds) - 1)

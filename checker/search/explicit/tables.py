@@ -10,19 +10,23 @@ bit for each possible message. A *copy* is the model's packet for one destinatio
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from precede.checker.support.native.kernels import kernel, prefetch
 
+if TYPE_CHECKING:
+    from .enabled_actions import ScenarioMasks, SystemConfig
+    from .local_steps import StepRules
+
 NEGATIVE_INDICES = False
 
 Array = NDArray[Any]
 MAX_LOAD = 0.6
 
-NON_COLUMN_FIELDS = ("table", "kinds", "weight", "size")
+NON_COLUMN_FIELDS = ("table", "kinds", "level", "size")
 """The fields of a table that do not have one element for each entry."""
 
 SPARE_FACTOR, MAX_SPARE_LENGTH = 8, 11_000_000
@@ -82,7 +86,7 @@ class Sends(NamedTuple):
     before: Array  # (w): the messages that must precede it, whatever their destinations; all bits for causal order
     known_as: Array  # its representative in causal pasts: itself, unless pasts are abstracted
     kind_hash: Array  # hash of the details that pasts keep about it
-    weight: Array  # (1): how much detail pasts keep: FULL or LIGHT of `abstraction_levels`
+    level: Array  # (1): how much detail pasts keep: FULL or LIGHT of `abstraction_levels`
     hash: Array
     table: Array
     kinds: Array  # like `table`, for representatives only
@@ -224,6 +228,26 @@ class StateStore(NamedTuple):
     size: Array
 
 
+class SpaceTables(NamedTuple):
+    """The tables and settings of a state space, as one argument for kernels. It is outdated once a table has grown."""
+
+    pasts: Pasts
+    timelines: Timelines
+    sends: Sends
+    held: HeldLists
+    locals: LocalStates
+    packets: Packets
+    steps: LocalSteps
+    known_steps: IntMap  # for each computed (local state, packet) pair: its first step, WAITS or WAITS_NEEDLESSLY
+    send_steps: Pool  # the first step of each send; `LocalStates.sends` points here
+    local_packets: Pool  # the packets that steps transmit; `LocalSteps.first` points here
+    joints: JointStates
+    joint_steps: JointSteps
+    system: SystemConfig
+    script: ScenarioMasks
+    rules: StepRules
+
+
 def new_hash_index(capacity: int, dtype: Any = np.int32) -> Array:
     """Return an empty open-addressing hash index for `capacity` entries."""
     length = 64
@@ -262,7 +286,7 @@ def reserve_hashed(struct: Any, extra: int) -> Any:
         struct = _reallocate(struct, capacity)
     reserve(struct, extra)
     rehash(table, struct.hash, int(struct.size[0]))
-    if not isinstance(struct, Sends) or struct.weight[0] == 0:  # full pasts need no representatives
+    if not isinstance(struct, Sends) or struct.level[0] == 0:  # full pasts need no representatives
         return struct._replace(table=table)
     kinds = new_hash_index(needed)
     rehash_representatives(kinds, struct.kind_hash, struct.known_as, int(struct.size[0]))
@@ -374,7 +398,11 @@ def pair_key(first, second):  # type: ignore[no-untyped-def]
 
 
 class Storage:
-    """All tables of one exploration. They start small and grow on demand."""
+    """All tables of one exploration. They start small and grow on demand. A subclass provides the settings."""
+
+    system: SystemConfig
+    script: ScenarioMasks
+    rules: StepRules
 
     def __init__(self, processes: int, words: int) -> None:
         """Create the tables, empty except for the entries that stand for "none"."""
@@ -423,6 +451,11 @@ class Storage:
         self.joint_steps = JointSteps(ints(n), ints(), ints(), size())
         self.known_steps, self.receive_cache, self.send_cache = new_map(), new_map(), new_map()
         self._next_entries: list[tuple[Any, slice]] = []
+
+    @property
+    def kernel_tables(self) -> SpaceTables:
+        """The tables as they are now, for one call of a kernel."""
+        return SpaceTables._make(getattr(self, name) for name in SpaceTables._fields)
 
     def reserve_steps(self, steps: int, delivered: int, transmitted: int, held: int) -> None:
         """Reserve capacity for `steps` local steps. The other arguments are upper bounds for a single step."""

@@ -34,7 +34,7 @@ from . import symmetry, violations
 from .index import index_events, index_locals, index_packets, list_senders
 from .pairing import drop_blocked, pair_late, pair_locals, pair_packets
 from .symmetry import EVERY_ORBIT, MAX_FULL_CHECK_PAIRS, checksum_receipts, checksum_sends, hash_events, new_symmetry
-from .tables import CHECK_ONLY, iter_pair_batches, new_index, new_pair_buffer
+from .tables import CHECK_ONLY, DROPPED, iter_pair_batches, new_index, new_pair_buffer
 from .violations import any_unjustified_wait, record_initial, record_internals, record_receives, record_sends
 
 BATCH_SIZE = 1 << 14
@@ -96,7 +96,7 @@ class Closure:
         self._indexed_events = 1
         self._late = 0
         """The number of late packets among those indexed last; see `index_packets`."""
-        space.sends.weight[0] = level
+        space.sends.level[0] = level
         space.initial_state()
         if monitor.active:
             monitor.check_new_objects()
@@ -137,9 +137,9 @@ class Closure:
         space = self.space
         locals_, packets, events = new
         self._grow_index()
-        index_events(self.index, *events, space.pasts, space.sends)
+        index_events(self.index, space.pasts, space.sends, *events)
         self.symmetry = symmetry.reserve_symmetry(self.symmetry, events[1])
-        hash_events(space.pasts, space.sends, space.rules.dest_bits, space.per_process, self.symmetry, *events)
+        hash_events(space.kernel_tables, self.symmetry, *events)
         begin = locals_[0]
         while True:
             index = self.index
@@ -151,12 +151,10 @@ class Closure:
                 if self.watch.is_interrupted():
                     return
                 end = min(begin + INDEX_CHUNK, locals_[1])
-                begin = index_locals(
-                    index, begin, end, max_frontiers, space.pasts, space.sends, space.locals, self.symmetry
-                )
+                begin = index_locals(index, space.kernel_tables, self.symmetry, begin, end, max_frontiers)
             if begin == locals_[1]:
                 break
-        self._late = int(index_packets(self.index, *packets, events[0], space.pasts, space.sends, space.packets))
+        self._late = index_packets(self.index, space.kernel_tables, *packets, events[0])
 
     def _grow_index(self) -> None:
         """Give the index one entry for each local state, packet and event."""
@@ -176,8 +174,7 @@ class Closure:
         space = self.space
         begin, end = new.locals
         senders = np.empty(end - begin, np.int32)
-        limits = space.bounds.sends, space.per_process
-        senders = senders[: list_senders(begin, end, space.pasts, space.sends, space.locals, *limits, senders)]
+        senders = senders[: list_senders(space.kernel_tables, begin, end, senders)]
         first, *rest = np.array_split(senders, 1 + len(senders) * space.system.width // 10_000)  # to report progress
         if (
             not space.call_sends(first, self.watch.is_interrupted, partial(self._add_to_index, new))
@@ -188,7 +185,7 @@ class Closure:
             return None
         others = senders[:0]
         if space.system.has_internal:
-            others = np.arange(begin, end, dtype=np.int32)[self.index.locals.frontier[begin:end] != 0]
+            others = np.arange(begin, end, dtype=np.int32)[self.index.locals.frontier[begin:end] != DROPPED]
         internal = space.call_internals(others, self.watch.is_interrupted)
         return None if internal is None else partial(self._build_sends, senders, others, internal)
 
@@ -203,18 +200,9 @@ class Closure:
         if self.monitor.active:
             self.monitor.check_sends_and_internals(senders, others)
         if self.symmetry.one_in:
-            checksum_sends(
-                self.checksums, self.symmetry, senders, space.choices, space.send_steps, space.rules.dest_bits,
-                space.pasts, space.locals, space.steps, space.per_process,
-            )  # fmt: skip
-        record_sends(
-            senders, space.choices.shape[1], space.send_steps, first_new, self.index.locals, self.violations,
-            space.steps, space.pasts, space.sends, space.packets, space.local_packets, space.locals,
-        )  # fmt: skip
-        record_internals(
-            others, first_new, self.index.locals, self.violations, space.steps, space.pasts, space.sends, space.packets,
-            space.locals,
-        )  # fmt: skip
+            checksum_sends(self.checksums, self.symmetry, space.kernel_tables, senders, space.choices)
+        record_sends(space.kernel_tables, self.index.locals, self.violations, first_new, senders)
+        record_internals(space.kernel_tables, self.index.locals, self.violations, first_new, others)
 
     def _process_pairs(self, new: PendingRanges, build_sends: Callable[[KernelRunner], None]) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped.
@@ -274,32 +262,23 @@ class Closure:
             self.monitor.check_receipts(pairs, results)
         self.pairs += len(pairs)
         if self.symmetry.one_in:
-            only_compared = checksum_receipts(
-                self.checksums, self.symmetry, pairs, results, self.index.locals, space.pasts, space.sends,
-                space.packets, space.locals, space.steps, space.per_process,
-            )  # fmt: skip
+            only_compared = checksum_receipts(self.checksums, self.symmetry, space.kernel_tables, pairs, results)
             self.check_only_pairs += only_compared
             self.pairs -= only_compared
             is_large = self.pairs + self.check_only_pairs > MAX_FULL_CHECK_PAIRS
             if self.assume_symmetry and self.symmetry.one_in == EVERY_ORBIT and is_large:
                 self._switch_to_sampling()
-        record_receives(
-            pairs, results, first_new, self.index.locals, self.violations, space.steps, space.pasts, space.sends,
-            space.packets, space.locals,
-        )  # fmt: skip
-        if any_unjustified_wait(pairs, results, space.pasts, space.sends, space.packets, space.locals):
+        record_receives(space.kernel_tables, self.index.locals, self.violations, first_new, pairs, results)
+        if any_unjustified_wait(space.kernel_tables, pairs, results):
             self.has_unjustified_wait = True
         space.steps.size[0] = first_step  # no pair is met twice, so the next batch may overwrite these steps
 
     def _filter_by_channel(self, pairs: Array) -> Array:
         """Return the pairs that the channels allow. FIFO needs full pasts to know the packets ahead."""
         space, channel = self.space, self.space.system.channel
-        if channel == UNORDERED or (channel == FIFO and space.sends.weight[0] != FULL):
+        if channel == UNORDERED or (channel == FIFO and space.sends.level[0] != FULL):
             return pairs
-        count = drop_blocked(
-            self.index, pairs, channel, space.receive_cache, space.pasts, space.sends, space.locals, space.packets,
-            space.rules,
-        )  # fmt: skip
+        count = drop_blocked(self.index, space.kernel_tables, space.receive_cache, pairs)
         self.has_blocked |= count < len(pairs)
         return pairs[:count]
 
@@ -313,26 +292,19 @@ class Closure:
     def _iter_batches(self, new: PendingRanges) -> Iterator[Array]:
         """Yield all compatible pairs with a new member, in batches that fit the buffer."""
         locals_, packets = new.locals, new.packets
-        space, dest_bits = self.space, self.space.rules.dest_bits
+        space = self.space
         scratch = np.zeros(space.processes, np.int32)
 
         def new_locals(begin: int) -> int:
-            return int(pair_locals(
-                self.index, self.buffer, begin, locals_[1], space.pasts, space.sends, space.locals, space.packets,
-                dest_bits, space.per_process, self.symmetry, scratch,
-            ))  # fmt: skip
+            return pair_locals(self.index, space.kernel_tables, self.symmetry, self.buffer, begin, locals_[1], scratch)
 
         def new_packets(begin: int) -> int:
-            return int(pair_packets(
-                self.index, self.buffer, begin, packets[1], locals_[0], space.pasts, space.sends, space.packets,
-                self.symmetry, scratch,
-            ))  # fmt: skip
+            return pair_packets(
+                self.index, space.kernel_tables, self.symmetry, self.buffer, begin, packets[1], locals_[0], scratch
+            )
 
         def late_packets(begin: int) -> int:
-            return int(pair_late(
-                self.index, self.buffer, begin, locals_[0], packets[0], space.pasts, space.sends, space.locals,
-                space.packets,
-            ))  # fmt: skip
+            return pair_late(self.index, space.kernel_tables, self.buffer, begin, locals_[0], packets[0])
 
         yield from iter_pair_batches(self, new_locals, *locals_)
         yield from iter_pair_batches(self, new_packets, *packets)
@@ -344,7 +316,7 @@ class Closure:
         """A mask of the local states that symmetry reduction retains. Those not yet indexed count as retained."""
         mask = np.ones(int(self.space.locals.size[0]), bool)
         frontiers = self.index.locals.frontier[: self._indexed_locals]
-        mask[: self._indexed_locals] = (frontiers != 0) & (frontiers != CHECK_ONLY)
+        mask[: self._indexed_locals] = (frontiers != DROPPED) & (frontiers != CHECK_ONLY)
         return mask
 
     @property

@@ -2,19 +2,21 @@
 
 The sends of one process in a causal past form a *chain*, from the newest back to the first. Two pasts *agree* on a
 process if one chain is a prefix of the other. `previous` links each send event to the one before it, and `numbers`
-gives its position in the chain, from 1. Event 0 means none. A *frontier* is a process (`owners`) with the newest send
+gives its position in the chain, from 1. Event 0 means none. A *frontier* is a process (its owner) with the newest send
 that it knows of each process (`newest`).
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
+from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import kernel
+from .tables import Frontiers
 
 
 @kernel
-def is_on_chain(previous, numbers, event, newest):
+def is_on_chain(previous: Int32s, numbers: Int32s, event: int, newest: int) -> bool:
     """Return whether an event (0 for none) is on the chain that ends with `newest`."""
     number = numbers[event]
     while numbers[newest] > number:
@@ -23,7 +25,7 @@ def is_on_chain(previous, numbers, event, newest):
 
 
 @kernel
-def chains_agree(previous, numbers, one, other):
+def chains_agree(previous: Int32s, numbers: Int32s, one: int, other: int) -> bool:
     """Return whether one of two chains of the same process is a prefix of the other."""
     if numbers[one] > numbers[other]:
         return is_on_chain(previous, numbers, other, one)
@@ -31,7 +33,7 @@ def chains_agree(previous, numbers, one, other):
 
 
 @kernel
-def count_joint_sends(newest, sent, one, other):
+def count_joint_sends(newest: Int32s, sent: Int32s, one: int, other: int) -> int:
     """Count the sends that two agreeing frontiers know together; `sent` counts the sends up to each event."""
     total = 0
     for process in range(newest.shape[1]):
@@ -40,10 +42,12 @@ def count_joint_sends(newest, sent, one, other):
 
 
 @kernel
-def can_coexist(owners, newest, previous, numbers, sent, one, other, max_sends):
+def can_coexist(
+    frontiers: Frontiers, previous: Int32s, numbers: Int32s, sent: Int32s, one: int, other: int, max_sends: int
+) -> bool:
     """Return whether two frontiers (see `tables`) can occur in one global state with at most `max_sends` sends: their
     chains agree, and neither knows an event of the other's process that has not happened there."""
-    first, second = owners[one], owners[other]
+    newest, first, second = frontiers.newest, frontiers.owner[one], frontiers.owner[other]
     if first == second or count_joint_sends(newest, sent, one, other) > max_sends:
         return False
     if not is_on_chain(previous, numbers, newest[other, first], newest[one, first]):
@@ -58,7 +62,7 @@ def can_coexist(owners, newest, previous, numbers, sent, one, other, max_sends):
 
 
 @kernel
-def is_known_to(previous, numbers, newest, past, other):
+def is_known_to(previous: Int32s, numbers: Int32s, newest: Int32s, past: int, other: int) -> bool:
     """Return whether the past `other` knows every send that `past` knows."""
     for process in range(newest.shape[1]):
         if not is_on_chain(previous, numbers, newest[past, process], newest[other, process]):

@@ -70,7 +70,7 @@ def _extract_node_script(closure: TransmissionClosure, node: int, parcel: int) -
     space, net = closure.space, closure.net
     chains = []
     for process in range(space.processes):
-        event = int(newest_known(net, int(net.parts.knowledge[node]), parcel, process))
+        event = int(newest_known(net, int(net.nodes.knowledge[node]), parcel, process))
         past = space.locals.past[space.steps.next[net.events.step[event]]]
         chains.append(_destinations_up_to(space, int(space.pasts.newest[past, process])) if event else ())
     return tuple(chains)

@@ -1,30 +1,49 @@
 """Kernels (compiled functions) that search for ways in which a message stays undelivered.
 
 They work on the tables `net` of all reachable nodes and parcels (`transmission_tables`). A *transmission* is a step
-that sends packets. A *node* (`net.parts`) is a local state with the transmissions that it knows of, and a *parcel* is a
+that sends packets. A *node* (`net.nodes`) is a local state with the transmissions that it knows of, and a *parcel* is a
 packet with its transmission. A node's *frontier* is the newest transmission that it knows of each process.
 
 A *deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a
 parcel that the others have transmitted, and a message is undelivered at a process that has not crashed.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
-import numpy as np
+from typing import NamedTuple
 
+from precede.checker.support.native.arrays import Bytes, Int64s
 from precede.checker.support.native.kernels import kernel
 from ..explicit.causal_pasts import is_deliverable, is_subset
 from ..explicit.enabled_actions import FIFO_DELIVERY
-from ..explicit.tables import CRASHED_ID
+from ..explicit.tables import (
+    CRASHED_ID,
+    HeldLists,
+    IntMap,
+    LocalStates,
+    LocalSteps,
+    Pasts,
+    Sends,
+    SpaceTables,
+)
 from .compatibility import can_coexist
 from .transmission_faults import faults_allowed, find_receive_step, newest_unreceived
+from .transmission_tables import TransmissionTables
 from .violations import count_deliveries
 
 
+class DeadlockSearch(NamedTuple):
+    """The arrays of the search for a deadlock. It chooses one node for each process, at the *levels* 0 to n - 1."""
+
+    quiescent: Bytes  # for each node: set by `mark_quiescent`
+    chosen: Int64s  # for each level: its node
+    cells: Int64s  # for each level: where to go on in a list of coexisting frontiers if that node leads nowhere
+
+
 @kernel
-def may_stay_buffered(pasts, sends, held, locals, steps):
+def may_stay_buffered(pasts: Pasts, sends: Sends, held: HeldLists, locals: LocalStates, steps: LocalSteps) -> bool:
     """Return whether a process that holds a deliverable message has an internal step that delivers nothing."""
     for local in range(locals.size[0]):
         past = locals.past[local]
@@ -43,7 +62,7 @@ def may_stay_buffered(pasts, sends, held, locals, steps):
 
 
 @kernel
-def has_idle_cycle(locals, steps, ends):
+def has_idle_cycle(locals: LocalStates, steps: LocalSteps, ends: Bytes) -> bool:
     """Return whether internal steps that transmit nothing form a cycle.
 
     `ends` starts as zeros, and marks the local states from which all such steps end. Any left unmarked reach a cycle.
@@ -51,7 +70,7 @@ def has_idle_cycle(locals, steps, ends):
     left, before = len(ends), -1
     while left != before:
         before = left
-        for local in range(len(ends) - 1, -1, -1):
+        for local in range(len(ends) - 1, -1, -1):  # steps mostly lead to newer states, so few passes are needed
             step = locals.internal[local]
             while step >= 0 and (steps.length[step] > 0 or ends[steps.next[step]] != 0):
                 step = steps.alternative[step]
@@ -62,9 +81,9 @@ def has_idle_cycle(locals, steps, ends):
 
 
 @kernel
-def can_receive(net, node, event, known_steps):
+def can_receive(net: TransmissionTables, node: int, event: int, known_steps: IntMap) -> bool:
     """Return whether a node can receive a parcel of this transmission or of its process's earlier ones."""
-    known = net.parts.knowledge[node]
+    known = net.nodes.knowledge[node]
     parcel = newest_unreceived(net, known, event, net.parcels.size[0])
     is_accepted = False
     while parcel > 0:
@@ -72,34 +91,34 @@ def can_receive(net, node, event, known_steps):
         if is_accepted and net.channel != FIFO_DELIVERY:
             return True
         parcel = newest_unreceived(net, known, net.parcels.transmission[parcel], parcel)
-    return is_accepted
+    return is_accepted  # under FIFO_DELIVERY only the oldest parcel counts, which was tried last
 
 
 @kernel
-def mark_quiescent(net, known_steps, locals, quiescent):
+def mark_quiescent(net: TransmissionTables, known_steps: IntMap, locals: LocalStates, quiescent: Bytes) -> None:
     """Mark the nodes that have no internal step and can receive none of the parcels that they know of."""
     for node in range(len(quiescent)):
-        moves = locals.internal[net.parts.state[node]] >= 0
-        for event in net.knowledge.newest[net.parts.knowledge[node]]:
+        moves = locals.internal[net.nodes.state[node]] >= 0
+        for event in net.knowledge.newest[net.nodes.knowledge[node]]:
             moves = moves or can_receive(net, node, event, known_steps)
         quiescent[node] = not moves
 
 
 @kernel
-def is_quiescent_with(net, chosen, count, node, known_steps, max_sends):
+def is_quiescent_with(
+    net: TransmissionTables, chosen: Int64s, count: int, node: int, known_steps: IntMap, max_sends: int
+) -> bool:
     """Return whether a node can coexist with the first `count` chosen ones, with no receipt between them."""
     frontiers, events = net.frontiers, net.events
-    frontier = net.parts.frontier[node]
+    frontier = net.nodes.frontier[node]
     newest = frontiers.newest[frontier, frontiers.owner[frontier]]
-    sent, faults = events.sent[newest], net.knowledge.faults[net.parts.knowledge[node]]
+    sent, faults = events.sent[newest], net.knowledge.faults[net.nodes.knowledge[node]]
     for other in chosen[:count]:
-        there = net.parts.frontier[other]
+        there = net.nodes.frontier[other]
         theirs = frontiers.newest[there, frontiers.owner[there]]
         sent += events.sent[theirs]
-        faults += net.knowledge.faults[net.parts.knowledge[other]]
-        if not can_coexist(
-            frontiers.owner, frontiers.newest, events.previous, events.number, events.sent, frontier, there, max_sends
-        ):
+        faults += net.knowledge.faults[net.nodes.knowledge[other]]
+        if not can_coexist(frontiers, events.previous, events.number, events.sent, frontier, there, max_sends):
             return False
         if can_receive(net, node, theirs, known_steps) or can_receive(net, other, newest, known_steps):
             return False
@@ -107,37 +126,37 @@ def is_quiescent_with(net, chosen, count, node, known_steps, max_sends):
 
 
 @kernel
-def lowest_unchosen(net, chosen, count):
+def lowest_unchosen(net: TransmissionTables, chosen: Int64s, count: int) -> int:
     """Return the lowest process to which none of the first `count` chosen nodes belongs."""
     owners = process = 0
     for node in chosen[:count]:
-        owners |= 1 << net.frontiers.owner[net.parts.frontier[node]]
+        owners |= 1 << net.frontiers.owner[net.nodes.frontier[node]]
     while (owners >> process) & 1:
         process += 1
     return process
 
 
 @kernel
-def extends_to_deadlock(net, chosen, cells, quiescent, known_steps, max_sends):
+def extends_to_deadlock(net: TransmissionTables, search: DeadlockSearch, known_steps: IntMap, max_sends: int) -> bool:
     """Return whether the two nodes in `chosen[:2]` can be completed to a deadlock, with one node for each process.
 
     Backtracks over the other processes. Their candidates must coexist with both nodes, so the shorter of the two lists
-    of coexisting frontiers is searched. `cells[level]` is where to go on in that list if `chosen[level]` leads nowhere.
+    of coexisting frontiers is searched.
     """
-    frontiers, nodes = net.frontiers, net.parts
+    frontiers, nodes, chosen, cells = net.frontiers, net.nodes, search.chosen, search.cells
     one, other = nodes.frontier[chosen[0]], nodes.frontier[chosen[1]]
     first = frontiers.coexisting[one if frontiers.length[one] < frontiers.length[other] else other]
-    level, is_new = 2, True
+    level, is_new = 2, True  # `is_new`: the level is entered from below, and not by backtracking
     while 2 <= level < len(chosen):
         process = lowest_unchosen(net, chosen, level)
         cell = first if is_new else cells[level]
         node = -1 if is_new else nodes.rest[chosen[level]] - 1
         while node >= 0 or cell > 0:
-            if node < 0:
+            if node < 0:  # the nodes of one frontier are used up
                 frontier = net.cells.item[cell]
                 node = frontiers.locals[frontier] - 1 if frontiers.owner[frontier] == process else -1
                 cell = net.cells.rest[cell]
-            elif quiescent[node] and is_quiescent_with(net, chosen, level, node, known_steps, max_sends):
+            elif search.quiescent[node] and is_quiescent_with(net, chosen, level, node, known_steps, max_sends):
                 break
             else:
                 node = nodes.rest[node] - 1
@@ -147,13 +166,13 @@ def extends_to_deadlock(net, chosen, cells, quiescent, known_steps, max_sends):
 
 
 @kernel
-def has_deadlock(net, begin, end, chosen, cells, quiescent, known_steps, pasts, locals, max_sends):
+def has_deadlock(net: TransmissionTables, space: SpaceTables, search: DeadlockSearch, begin: int, end: int) -> bool:
     """Return whether one of the nodes `begin` to `end - 1` lacks a message in a deadlock.
 
-    The second node to be chosen is one that knows of that message. `chosen` and `cells` are scratch space, one entry
-    for each process.
+    The second node to be chosen is one that knows of that message. If the first knows of it itself, any will do.
     """
-    nodes = net.parts
+    nodes, pasts, locals, known_steps = net.nodes, space.pasts, space.locals, space.known_steps
+    quiescent, chosen, max_sends = search.quiescent, search.chosen, space.system.most_sends
     for node in range(begin, end):
         if not quiescent[node] or locals.model[nodes.state[node]] == CRASHED_ID:
             continue
@@ -169,8 +188,8 @@ def has_deadlock(net, begin, end, chosen, cells, quiescent, known_steps, pasts, 
                 if (
                     quiescent[other]
                     and (knows_itself or not is_subset(pasts.known[locals.past[nodes.state[other]], owner], delivered))
-                    and is_quiescent_with(net, chosen, np.int64(1), other, known_steps, max_sends)
-                    and extends_to_deadlock(net, chosen, cells, quiescent, known_steps, max_sends)
+                    and is_quiescent_with(net, chosen, 1, other, known_steps, max_sends)
+                    and extends_to_deadlock(net, search, known_steps, max_sends)
                 ):
                     return True
                 other = nodes.rest[other] - 1

@@ -14,7 +14,7 @@ from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from ..explicit.enabled_actions import FIFO_DELIVERY
 from ..explicit.local_checks import NEEDLESS_DELAY
 from .closure import Closure
-from .deadlocks import has_deadlock, has_idle_cycle, mark_quiescent, may_stay_buffered
+from .deadlocks import DeadlockSearch, has_deadlock, has_idle_cycle, mark_quiescent, may_stay_buffered
 from .transmission_closure import TransmissionClosure
 
 NO_DELAY_NOTE = "holds because no message is held back needlessly"
@@ -69,14 +69,13 @@ def _check_by_deadlock_search(closure: TransmissionClosure) -> PropertyResult:
     if not closure.complete:
         return PropertyResult("Delivery", "incomplete")
     space, net = closure.space, closure.net
-    quiescent = np.zeros(int(net.parts.size[0]), np.uint8)
+    quiescent = np.zeros(int(net.nodes.size[0]), np.uint8)
     mark_quiescent(net, space.known_steps, space.locals, quiescent)
-    chosen, cells = np.zeros(space.processes, np.int64), np.zeros(space.processes, np.int64)
+    search = DeadlockSearch(quiescent, np.zeros(space.processes, np.int64), np.zeros(space.processes, np.int64))
     for begin in range(0, len(quiescent), BLOCK_SIZE):
         if closure.watch.is_interrupted():
             return PropertyResult("Delivery", "incomplete")
-        end, steps, sends = min(begin + BLOCK_SIZE, len(quiescent)), space.known_steps, space.bounds.sends
-        if has_deadlock(net, begin, end, chosen, cells, quiescent, steps, space.pasts, space.locals, sends):
+        if has_deadlock(net, space.kernel_tables, search, begin, min(begin + BLOCK_SIZE, len(quiescent))):
             return _undecided_result("a run may end with a message undelivered")
     return PropertyResult("Delivery", "holds", note=NO_DEADLOCK_NOTE)
 

@@ -87,7 +87,7 @@ def is_exact_closure(closure: AnyClosure) -> bool:
     space = closure.space
     if isinstance(closure, TransmissionClosure):
         return not (space.system.queued and space.system.duplicates)
-    is_full = space.sends.weight[0] == FULL
+    is_full = space.sends.level[0] == FULL
     return bool(is_full and count_distinct_pasts(space) == space.locals.size[0] and _has_single_copies(space))
 
 

@@ -10,22 +10,34 @@ only where other steps transmit too (`transmission_pairing`). Partners know at m
 that abstracted pasts cannot tell apart share one *representative* (`known_as`).
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
+from typing import TypeAlias
+
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import kernel
 from ..explicit.abstraction_levels import previous_send
-from ..explicit.tables import mix
+from ..explicit.tables import (
+    Pasts,
+    Sends,
+    SpaceTables,
+    mix,
+)
 from .compatibility import can_coexist
-from .symmetry import is_in_sample, is_representative
-from .tables import CHECK_ONLY, SATURATED
+from .symmetry import Symmetry, is_in_sample, is_representative
+from .tables import CHECK_ONLY, SATURATED, Cells, Frontiers, Index
+from .transmission_tables import TransmissionTables
+
+AnyIndex: TypeAlias = Index | TransmissionTables
+"""The tables of either closure. Both have `frontiers`, `cells`, and `events` with `previous`, `told` and `length`."""
 
 
 @kernel
-def add_cell(cells, heads, place, item):
+def add_cell(cells: Cells, heads: Int32s, place: int, item: int) -> None:
     """Prepend an item to the linked list whose head is `heads[place]`."""
     new = cells.size[0]
     cells.item[new] = item
@@ -35,7 +47,7 @@ def add_cell(cells, heads, place, item):
 
 
 @kernel
-def find_frontier(frontiers, owner, newest):
+def find_frontier(frontiers: Frontiers, owner: int, newest: Int32s) -> tuple[int, Word]:
     """Return the number of the frontier with this owner and these newest events (0 if absent), and its hash."""
     hash = mix(np.uint64(9), owner)
     for event in newest:
@@ -55,7 +67,7 @@ def find_frontier(frontiers, owner, newest):
 
 
 @kernel
-def add_frontier(frontiers, owner, newest, sent, hash):
+def add_frontier(frontiers: Frontiers, owner: int, newest: Int32s, sent: Int32s, hash: Word) -> int:
     """Add a frontier and return its number; `sent` counts the sends up to each event."""
     new = frontiers.size[0]
     frontiers.owner[new] = owner
@@ -76,10 +88,10 @@ def add_frontier(frontiers, owner, newest, sent, hash):
 
 
 @kernel
-def link_if_coexisting(index, numbers, sent, new, other, max_sends):
+def link_if_coexisting(index: AnyIndex, numbers: Int32s, sent: Int32s, new: int, other: int, max_sends: int) -> None:
     """Link two frontiers with each other if they can coexist."""
     frontiers = index.frontiers
-    if can_coexist(frontiers.owner, frontiers.newest, index.events.previous, numbers, sent, new, other, max_sends):
+    if can_coexist(frontiers, index.events.previous, numbers, sent, new, other, max_sends):
         add_cell(index.cells, frontiers.coexisting, new, other)
         add_cell(index.cells, frontiers.coexisting, other, new)
         frontiers.length[new] += 1
@@ -87,7 +99,9 @@ def link_if_coexisting(index, numbers, sent, new, other, max_sends):
 
 
 @kernel
-def link_from_list(index, numbers, sent, new, cell, process, number, max_sends):
+def link_from_list(
+    index: AnyIndex, numbers: Int32s, sent: Int32s, new: int, cell: int, process: int, number: int, max_sends: int
+) -> None:
     """Link `new` with the frontiers in the list `cell` that can coexist with it.
 
     Only frontiers that know fewer than `number` events of `process` are tried.
@@ -100,7 +114,7 @@ def link_from_list(index, numbers, sent, new, cell, process, number, max_sends):
 
 
 @kernel
-def link_from_event(index, numbers, sent, new, event, max_sends):
+def link_from_event(index: AnyIndex, numbers: Int32s, sent: Int32s, new: int, event: int, max_sends: int) -> None:
     """Link `new` with the frontiers that know `event` and can coexist with it."""
     cell = index.events.told[event]
     while cell > 0:
@@ -109,7 +123,9 @@ def link_from_event(index, numbers, sent, new, event, max_sends):
 
 
 @kernel
-def link_coexisting(index, numbers, sent, new, origin, received, sender, max_sends):
+def link_coexisting(
+    index: AnyIndex, numbers: Int32s, sent: Int32s, new: int, origin: int, received: int, sender: int, max_sends: int
+) -> None:
     """Link the frontier `new` with all older frontiers that can coexist with it.
 
     `new` was first reached by a step from the frontier `origin` (0: none). If that step received the event `received`
@@ -125,17 +141,15 @@ def link_coexisting(index, numbers, sent, new, origin, received, sender, max_sen
         for other in range(1, new):
             link_if_coexisting(index, numbers, sent, new, other, max_sends)
     elif received > 0 and frontiers.length[sender] + events.length[received] < frontiers.length[origin]:
-        before = numbers[received]
-        link_from_list(
-            index, numbers, sent, new, frontiers.coexisting[sender], frontiers.owner[sender], before, max_sends
-        )
+        partners, process = frontiers.coexisting[sender], frontiers.owner[sender]
+        link_from_list(index, numbers, sent, new, partners, process, numbers[received], max_sends)
         link_from_event(index, numbers, sent, new, received, max_sends)
     else:
         newest = frontiers.newest[new, owner]
         link_from_list(index, numbers, sent, new, frontiers.coexisting[origin], owner, numbers[newest] + 1, max_sends)
         if newest != frontiers.newest[origin, owner]:
             link_from_event(index, numbers, sent, new, newest, max_sends)
-    for event in frontiers.newest[new]:
+    for event in frontiers.newest[new]:  # list it under every event that it knows, for later frontiers to find
         while event > 0:
             add_cell(index.cells, events.told, event, new)
             events.length[event] += 1
@@ -143,7 +157,7 @@ def link_coexisting(index, numbers, sent, new, origin, received, sender, max_sen
 
 
 @kernel
-def count_known_sends(numbers, newest):
+def count_known_sends(numbers: Int32s, newest: Int32s) -> int:
     """Return the number of known sends, given the newest known send of each process."""
     total = 0
     for event in newest:
@@ -152,19 +166,20 @@ def count_known_sends(numbers, newest):
 
 
 @kernel
-def list_senders(begin, end, pasts, sends, locals, max_sends, max_sends_each, senders):
+def list_senders(space: SpaceTables, begin: int, end: int, senders: Int32s) -> int:
     """Write into `senders` the local states from `begin` to `end - 1` that may still send, and return their number."""
+    locals, system = space.locals, space.system
     count = 0
     for local in range(begin, end):
-        known = count_known_sends(sends.number, pasts.newest[locals.past[local]])
-        if known < max_sends and locals.sent[local] < max_sends_each:
+        known = count_known_sends(space.sends.number, space.pasts.newest[locals.past[local]])
+        if known < system.most_sends and locals.sent[local] < system.most_sends_each:
             senders[count] = local
             count += 1
     return count
 
 
 @kernel
-def find_frontier_with(frontiers, owner, newest, event):
+def find_frontier_with(frontiers: Frontiers, owner: int, newest: Int32s, event: int) -> int:
     """Return the frontier `newest` with the owner's entry replaced by `event`; 0 if it is not in the index.
 
     The entry after the last frontier serves as scratch space and must exist.
@@ -178,39 +193,40 @@ def find_frontier_with(frontiers, owner, newest, event):
 
 
 @kernel
-def frontier_after(frontiers, pasts, sends, event):
+def frontier_after(frontiers: Frontiers, pasts: Pasts, sends: Sends, event: int) -> int:
     """Return the frontier of the sender just after a send."""
     return find_frontier_with(frontiers, sends.sender[event], pasts.newest[sends.past[event]], sends.known_as[event])
 
 
 @kernel
-def index_locals(index, begin, end, max_frontiers, pasts, sends, locals, symmetry):
+def index_locals(index: Index, space: SpaceTables, symmetry: Symmetry, begin: int, end: int, max_frontiers: int) -> int:
     """Index the local states `begin` to `end - 1` by frontier, except those that symmetry reduction drops.
 
     Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed local state.
     """
     frontiers, cells, entries = index.frontiers, index.cells, index.locals
+    pasts, sends = space.pasts, space.sends
     for local in range(begin, end):
-        past = locals.past[local]
-        if count_known_sends(sends.number, pasts.newest[past]) == symmetry.most_sends:
-            if is_representative(symmetry, sends, pasts.owner[past], pasts.newest[past]):
+        past = space.locals.past[local]
+        owner, newest = pasts.owner[past], pasts.newest[past]
+        if count_known_sends(sends.number, newest) == symmetry.most_sends:
+            if is_representative(symmetry, sends, owner, newest):
                 entries.frontier[local] = SATURATED
-            elif is_in_sample(symmetry, pasts.owner[past], pasts.newest[past]):
+            elif is_in_sample(symmetry, owner, newest):
                 entries.frontier[local] = CHECK_ONLY
             continue
-        owner, newest = pasts.owner[past], pasts.newest[past]
         frontier, hash = find_frontier(frontiers, owner, newest)
         if frontier == 0:
+            # At worst it is linked both ways with every older frontier, and listed under each send that it knows.
             needed = 2 * frontiers.size[0] + symmetry.most_sends
             if cells.size[0] + needed > len(cells.item) or frontiers.size[0] >= max_frontiers:
                 return local
             received = entries.received[local]
             sender = frontier_after(frontiers, pasts, sends, received) if received > 0 else 0
             frontier = add_frontier(frontiers, owner, newest, sends.number, hash)
-            link_coexisting(
-                index, sends.number, sends.number, frontier, entries.origin[local],
-                sends.known_as[received] if sender > 0 else 0, sender, symmetry.most_sends - 1,
-            )  # fmt: skip
+            origin, event = entries.origin[local], sends.known_as[received] if sender > 0 else 0
+            max_sends = symmetry.most_sends - 1  # the packet that one partner sends to the other adds a send
+            link_coexisting(index, sends.number, sends.number, frontier, origin, event, sender, max_sends)
         entries.frontier[local] = frontier
         entries.rest[local] = frontiers.locals[frontier]
         frontiers.locals[frontier] = local + 1
@@ -218,7 +234,7 @@ def index_locals(index, begin, end, max_frontiers, pasts, sends, locals, symmetr
 
 
 @kernel
-def index_events(index, begin, end, pasts, sends):
+def index_events(index: Index, pasts: Pasts, sends: Sends, begin: int, end: int) -> None:
     """Index send events under their representatives."""
     events = index.events
     for event in range(begin, end):
@@ -229,13 +245,14 @@ def index_events(index, begin, end, pasts, sends):
 
 
 @kernel
-def index_packets(index, begin, end, first_event, pasts, sends, packets):
+def index_packets(index: Index, space: SpaceTables, begin: int, end: int, first_event: int) -> int:
     """Index the packets `begin` to `end - 1` by send event and by the sender's frontier.
 
     Returns the number of *late* packets: those whose event has a representative from an earlier round, that is, before
     `first_event`.
     """
     frontiers, entries, events = index.frontiers, index.packets, index.events
+    pasts, sends, packets = space.pasts, space.sends, space.packets
     late = 0
     for packet in range(begin, end):
         event = packets.event[packet]

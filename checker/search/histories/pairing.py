@@ -12,22 +12,30 @@ On FIFO channels, `drop_blocked` then removes pairs with a packet *ahead*: an ea
 channel. The packet's past lists the sends, and the receiver's past the deliveries, so this needs no global state.
 """
 
+# mypy: disable-error-code="no-any-return"
+
 from __future__ import annotations
 
+from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.abstraction_levels import FULL
 from ..explicit.causal_pasts import has_bit, is_delivered
 from ..explicit.enabled_actions import FIFO_DELIVERY
-from ..explicit.tables import find_slot, pair_key
+from ..explicit.local_steps import is_addressed
+from ..explicit.tables import (
+    IntMap,
+    SpaceTables,
+    find_slot,
+    pair_key,
+)
 from .compatibility import is_known_to
 from .index import find_frontier
-from .symmetry import is_pruned
-
-# mypy: disable-error-code="no-untyped-def"
+from .symmetry import Symmetry, is_pruned
+from .tables import DROPPED, Index, PairBuffer
 
 
 @kernel
-def add_pair(buffer, local, packet):
+def add_pair(buffer: PairBuffer, local: int, packet: int) -> None:
     """Append a pair to the buffer; if the buffer is full, only count the pair."""
     size = buffer.size[0]
     if size < len(buffer.pairs):
@@ -36,35 +44,48 @@ def add_pair(buffer, local, packet):
     buffer.size[0] = size + 1
 
 
-@kernel
-def pair_with_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, per_process):
-    """Pair a local state with the packets of messages that it knows of and has not delivered."""
-    past = locals.past[local]
+@inlined
+def pair_with_event(index: Index, space: SpaceTables, buffer: PairBuffer, local: int, representative: int) -> None:
+    """Pair a local state with the packets to its process of the events that a representative in its past stands for."""
+    pasts, sends, events = space.pasts, space.sends, index.events
+    past = space.locals.past[local]
     owner = pasts.owner[past]
-    events = index.events
-    for process in range(pasts.newest.shape[1]):
-        representative = pasts.newest[past, process]
-        while representative > 0:
-            addressed = (dest_bits[sends.dests[representative]] >> owner) & 1 != 0
-            if addressed and not has_bit(pasts.own[past], process * per_process + sends.number[representative] - 1):
-                event = events.alike[representative]
-                while event > 0:
-                    if sends.weight[0] == FULL or is_known_to(
-                        events.previous, sends.number, pasts.newest, sends.past[event], past
-                    ):
-                        packet = events.packets[event]
-                        while packet > 0:
-                            if packets.to[packet] == owner:
-                                add_pair(buffer, local, packet)
-                            packet = index.packets.rest_event[packet]
-                    event = events.rest_alike[event]
-            representative = events.previous[representative]
+    event = events.alike[representative]
+    while event > 0:
+        # With light pasts, the state may have met any of these events whose own past it knows.
+        if sends.level[0] == FULL or is_known_to(events.previous, sends.number, pasts.newest, sends.past[event], past):
+            packet = events.packets[event]
+            while packet > 0:
+                if space.packets.to[packet] == owner:
+                    add_pair(buffer, local, packet)
+                packet = index.packets.rest_event[packet]
+        event = events.rest_alike[event]
+
+
+@inlined
+def is_awaited(space: SpaceTables, past: int, event: int) -> bool:
+    """Return whether the message of `event` is addressed to the owner of `past`, and not yet delivered there."""
+    if not is_addressed(space.rules, space.sends, event, space.pasts.owner[past]):
+        return False
+    return not is_delivered(space.pasts, space.sends, space.rules.per_process, past, event)
 
 
 @kernel
-def pair_with_late(index, buffer, local, first, pasts, sends, locals, packets):
+def pair_with_known(index: Index, space: SpaceTables, buffer: PairBuffer, local: int) -> None:
+    """Pair a local state with the packets of messages that it knows of and has not delivered."""
+    past = space.locals.past[local]
+    for representative in space.pasts.newest[past]:
+        while representative > 0:
+            if is_awaited(space, past, representative):
+                pair_with_event(index, space, buffer, local, representative)
+            representative = index.events.previous[representative]
+
+
+@kernel
+def pair_with_late(index: Index, space: SpaceTables, buffer: PairBuffer, local: int, first: int) -> None:
     """Like `pair_with_known`, but only for late packets with numbers from `first` on."""
-    past = locals.past[local]
+    pasts, sends, packets = space.pasts, space.sends, space.packets
+    past = space.locals.past[local]
     owner = pasts.owner[past]
     events = index.events
     for process in range(pasts.newest.shape[1]):
@@ -79,34 +100,40 @@ def pair_with_late(index, buffer, local, first, pasts, sends, locals, packets):
 
 
 @kernel
-def pair_with_unknown(index, buffer, local, owner, sends, packets, symmetry, scratch):
+def pair_with_unknown(
+    index: Index, space: SpaceTables, symmetry: Symmetry, buffer: PairBuffer, local: int, scratch: Int32s
+) -> None:
     """Pair a local state with packets from coexisting frontiers whose messages it does not know of."""
     frontier = index.locals.frontier[local]
+    owner = index.frontiers.owner[frontier]
     cell = index.frontiers.coexisting[frontier]
     while cell > 0:
         other = index.cells.item[cell]
         packet = index.frontiers.sent[other, owner]
         while packet > 0:
-            if not is_pruned(symmetry, index.frontiers, frontier, other, packets.event[packet], sends, scratch):
+            event = space.packets.event[packet]
+            if not is_pruned(symmetry, index.frontiers, frontier, other, event, space.sends, scratch):
                 add_pair(buffer, local, packet)
             packet = index.packets.rest_sent[packet]
         cell = index.cells.rest[cell]
 
 
 @kernel
-def pair_locals(index, buffer, begin, end, pasts, sends, locals, packets, dest_bits, per_process, symmetry, scratch):
-    """Pair the local states `begin` to `end - 1` with all indexed packets.
+def pair_locals(
+    index: Index, space: SpaceTables, symmetry: Symmetry, buffer: PairBuffer, begin: int, end: int, scratch: Int32s
+) -> int:
+    """Pair the local states `begin` to `end - 1` with all indexed packets. `scratch` is for `is_pruned`.
 
     Returns the first local state whose pairs did not fit into the buffer, or `end`.
     """
     for local in range(begin, end):
         frontier = index.locals.frontier[local]
-        if frontier == 0:
+        if frontier == DROPPED:
             continue
         size = buffer.size[0]
-        pair_with_known(index, buffer, local, pasts, sends, locals, packets, dest_bits, per_process)
-        if frontier > 0:
-            pair_with_unknown(index, buffer, local, pasts.owner[locals.past[local]], sends, packets, symmetry, scratch)
+        pair_with_known(index, space, buffer, local)
+        if frontier > 0:  # a saturated state can meet no further message
+            pair_with_unknown(index, space, symmetry, buffer, local, scratch)
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size
             return local
@@ -114,14 +141,14 @@ def pair_locals(index, buffer, begin, end, pasts, sends, locals, packets, dest_b
 
 
 @kernel
-def pair_late(index, buffer, begin, end, first, pasts, sends, locals, packets):
+def pair_late(index: Index, space: SpaceTables, buffer: PairBuffer, begin: int, end: int, first: int) -> int:
     """Pair the local states `begin` to `end - 1` with the late packets from `first` on. Return the same as
     `pair_locals`."""
     for local in range(begin, end):
-        if index.locals.frontier[local] == 0:
+        if index.locals.frontier[local] == DROPPED:
             continue
         size = buffer.size[0]
-        pair_with_late(index, buffer, local, first, pasts, sends, locals, packets)
+        pair_with_late(index, space, buffer, local, first)
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size
             return local
@@ -129,27 +156,36 @@ def pair_late(index, buffer, begin, end, first, pasts, sends, locals, packets):
 
 
 @kernel
-def pair_with_older(index, buffer, frontier, before, packet):
+def pair_with_older(index: Index, buffer: PairBuffer, frontier: int, before: int, packet: int) -> None:
     """Pair a packet with the local states of a frontier that are older than `before`."""
-    local = index.frontiers.locals[frontier]
-    while local > 0:
-        if local - 1 < before:
-            add_pair(buffer, local - 1, packet)
-        local = index.locals.rest[local - 1]
+    local = index.frontiers.locals[frontier] - 1
+    while local >= 0:
+        if local < before:
+            add_pair(buffer, local, packet)
+        local = index.locals.rest[local] - 1
 
 
 @kernel
-def pair_packets(index, buffer, begin, end, before, pasts, sends, packets, symmetry, scratch):
+def pair_packets(
+    index: Index,
+    space: SpaceTables,
+    symmetry: Symmetry,
+    buffer: PairBuffer,
+    begin: int,
+    end: int,
+    before: int,
+    scratch: Int32s,
+) -> int:
     """Pair the packets `begin` to `end - 1` with local states below `before` that do not know of their messages.
 
     Returns the first packet whose pairs did not fit into the buffer, or `end`.
     """
-    frontiers = index.frontiers
+    frontiers, pasts, sends, packets = index.frontiers, space.pasts, space.sends, space.packets
     for packet in range(begin, end):
         size = buffer.size[0]
         event = packets.event[packet]
         to = packets.to[packet]
-        if sends.sender[event] == to:
+        if sends.sender[event] == to:  # the sender knows of its own message
             continue
         past = sends.past[event]
         from_here, _ = find_frontier(frontiers, pasts.owner[past], pasts.newest[past])
@@ -168,21 +204,21 @@ def pair_packets(index, buffer, begin, end, before, pasts, sends, packets, symme
 
 
 @inlined
-def is_accepted(answered, model, copy):
+def is_accepted(answered: IntMap, model: int, copy: int) -> bool:
     """Return whether a cached model call shows that this model state accepts this copy."""
     place = find_slot(answered.keys, pair_key(model, copy))
     return answered.keys[place] != 0 and answered.values[place] >= 0
 
 
 @inlined
-def is_blocked(index, local, packet, channel, answered, pasts, sends, locals, packets, rules):
+def is_blocked(index: Index, space: SpaceTables, answered: IntMap, local: int, packet: int) -> bool:
     """Return whether a packet ahead must be received first: any under FIFO_DELIVERY, else an accepted one."""
+    locals, packets = space.locals, space.packets
     past, to = locals.past[local], packets.to[packet]
     event = index.events.previous[packets.event[packet]]
     while event > 0:
-        is_addressed = (rules.dest_bits[sends.dests[event]] >> to) & 1 != 0
-        if is_addressed and not is_delivered(pasts, sends, rules.per_process, past, event):
-            if channel == FIFO_DELIVERY:
+        if is_awaited(space, past, event):
+            if space.system.channel == FIFO_DELIVERY:
                 return True
             ahead = index.events.packets[event]
             while ahead > 0:
@@ -194,16 +230,18 @@ def is_blocked(index, local, packet, channel, answered, pasts, sends, locals, pa
 
 
 @kernel
-def drop_blocked(index, pairs, channel, answered, pasts, sends, locals, packets, rules):
+def drop_blocked(index: Index, space: SpaceTables, answered: IntMap, pairs: Int32s) -> int:
     """Remove the pairs whose receipt the model accepts and the channel forbids; return how many pairs are left.
+
+    `answered` is the cache of the model's receipts.
 
     A pair in which the model makes the packet wait stays, because NoNeedlessDelay concerns all packets in transit.
     """
     kept = 0
     for place in range(len(pairs)):
         local, packet = pairs[place, 0], pairs[place, 1]
-        blocked = is_blocked(index, local, packet, channel, answered, pasts, sends, locals, packets, rules)
-        if not (blocked and is_accepted(answered, locals.model[local], packets.copy[packet])):
+        blocked = is_blocked(index, space, answered, local, packet)
+        if not (blocked and is_accepted(answered, space.locals.model[local], space.packets.copy[packet])):
             pairs[kept, 0], pairs[kept, 1] = local, packet
             kept += 1
     return kept

@@ -11,7 +11,12 @@ number of known sends, with a hash to break ties. So they resemble each other, a
 The second half (from `Checksums`) tests that the model does treat processes alike, on orbits left unreduced. Each step
 adds a hash of its call and outcome to three sums: as it is, with two processes swapped, and with all rotated. A
 symmetric model adds the same terms to each, so the sums are equal. Swap and rotation generate all permutations.
+
+Each kind of hash starts from a small constant of its own, so that different things do not get equal hashes. Terms are
+added up where their order must not matter, since a permutation changes that order.
 """
+
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -20,24 +25,34 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
-from ..explicit.abstraction_levels import FULL, LIGHT, previous_send
-from ..explicit.tables import Array, mix
-from .tables import CHECK_ONLY, SATURATED
+from ..explicit.abstraction_levels import LIGHT, previous_send
+from ..explicit.causal_pasts import has_bit
+from ..explicit.tables import (
+    LocalStates,
+    LocalSteps,
+    Pasts,
+    Sends,
+    SpaceTables,
+    mix,
+)
+from .tables import CHECK_ONLY, DROPPED, SATURATED, Frontiers, LocalEntries
 from .violations import newest_known_send
 
-# mypy: disable-error-code="no-untyped-def"
-
-
 MAX_PROCESSES = 6
+"""Every send event is hashed under all n! permutations: 720 for six processes."""
+
+RANK_BASE = 4096
+"""A rank is a number in this base, with one digit for each process. The base exceeds any number of sends."""
 
 
 class Symmetry(NamedTuple):
     """The tables for symmetry reduction. The kernels call the index of a permutation `which`."""
 
-    names: Array  # [which, p]: the new name of process p. The identity is first; empty without symmetry
-    codes: Array  # [which, e]: the hash of send event e after that permutation
-    alike: Array  # [e]: a hash that all permutations of e share
+    names: Int64s  # [which, p]: the new name of process p. The identity is first; empty without symmetry
+    codes: Words  # [which, e]: the hash of send event e after that permutation
+    alike: Words  # [e]: a hash that all permutations of e share
     most_sends: int  # the bound on sends
     one_in: int  # one orbit in this many stays unreduced for the test; 0 without symmetry
 
@@ -61,7 +76,7 @@ def reserve_symmetry(symmetry: Symmetry, events: int) -> Symmetry:
 
 
 @kernel
-def permute_set(bits, renaming):
+def permute_set(bits: Word, renaming: Int64s) -> Word:
     """Return a destination set, as bits, with its members permuted."""
     result = np.uint64(0)
     for process in range(len(renaming)):
@@ -71,58 +86,52 @@ def permute_set(bits, renaming):
 
 
 @kernel
-def hash_messages(words, processes, per_process, renaming, salt):
+def hash_messages(words: Words, processes: int, per_process: int, renaming: Int64s, salt: Word) -> Word:
     """Hash a set of messages under a permutation, independently of their order."""
     total = np.uint64(0)
     for process in range(processes):
         for number in range(per_process):
-            slot = process * per_process + number
-            if (words[slot >> 6] >> np.uint64(slot & 63)) & np.uint64(1) != np.uint64(0):
+            if has_bit(words, process * per_process + number):
                 total += mix(mix(salt, renaming[process]), number)
     return total
 
 
 @kernel
-def hash_event(pasts, sends, dest_bits, per_process, codes, which, renaming, event):
+def hash_event(space: SpaceTables, symmetry: Symmetry, which: int, event: int) -> Word:
     """Hash an event under a permutation, from the hashes of the events that its abstracted past knows."""
-    past = sends.past[event]
-    code = mix(mix(np.uint64(21), renaming[sends.sender[event]]), permute_set(dest_bits[sends.dests[event]], renaming))
+    pasts, sends, codes, renaming = space.pasts, space.sends, symmetry.codes, symmetry.names[which]
+    past, dests = sends.past[event], space.rules.dest_bits[sends.dests[event]]
+    code = mix(mix(np.uint64(21), renaming[sends.sender[event]]), permute_set(dests, renaming))
     earlier = previous_send(pasts, sends, event)
     code = mix(code, codes[which, earlier] if earlier > 0 else np.uint64(0))
-    if sends.weight[0] == LIGHT:
+    if sends.level[0] == LIGHT:
         return code
     processes = len(renaming)
-    code = mix(code, hash_messages(pasts.own[past], processes, per_process, renaming, np.uint64(22)))
+    code = mix(code, hash_messages(pasts.own[past], processes, space.rules.per_process, renaming, np.uint64(22)))
     for process in range(processes):
-        if sends.weight[0] == FULL:
-            newest = pasts.newest[past, process]
-            if newest > 0 and process != sends.sender[event]:
-                code += mix(mix(np.uint64(23), renaming[process]), codes[which, newest])
-        elif (dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0):
-            known = hash_messages(pasts.known[past, process], processes, per_process, renaming, np.uint64(24))
-            code += mix(mix(np.uint64(25), renaming[process]), known)
+        newest = pasts.newest[past, process]
+        if newest > 0 and process != sends.sender[event]:
+            code += mix(mix(np.uint64(23), renaming[process]), codes[which, newest])
     return mix(np.uint64(26), code)
 
 
 @kernel
-def hash_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
+def hash_events(space: SpaceTables, symmetry: Symmetry, begin: int, end: int) -> None:
     """Store the hashes, under all permutations, of the representatives among the events `begin` to `end - 1`."""
     names, codes = symmetry.names, symmetry.codes
     if len(names) == 0:
         return
     for event in range(begin, end):
-        if sends.known_as[event] == event:
+        if space.sends.known_as[event] == event:
             alike = np.uint64(0)
             for which in range(len(names)):
-                codes[which, event] = hash_event(
-                    pasts, sends, dest_bits, per_process, codes, which, names[which], event
-                )
+                codes[which, event] = hash_event(space, symmetry, which, event)
                 alike += mix(np.uint64(30), codes[which, event])
             symmetry.alike[event] = alike
 
 
 @kernel
-def hash_frontier(codes, which, renaming, owner, newest):
+def hash_frontier(codes: Words, which: int, renaming: Int64s, owner: int, newest: Int32s) -> Word:
     """Hash a frontier under a permutation."""
     code = mix(np.uint64(27), renaming[owner])
     for process in range(len(newest)):
@@ -132,21 +141,21 @@ def hash_frontier(codes, which, renaming, owner, newest):
 
 
 @kernel
-def rank_frontier(sends, renaming, owner, newest):
+def rank_frontier(sends: Sends, renaming: Int64s, owner: int, newest: Int32s) -> int:
     """Return the rank of a permuted frontier; an orbit's representative has the smallest.
 
     Ranks compare the owner's image first, then the number of known sends of each other process, larger ones first.
     """
-    rank = np.int64(renaming[owner])
+    rank = renaming[owner]
     for name in range(len(newest)):
         for process in range(len(newest)):
             if renaming[process] == name and process != owner:
-                rank = rank * 4096 + 4095 - sends.number[newest[process]]
+                rank = rank * RANK_BASE + (RANK_BASE - 1) - sends.number[newest[process]]
     return rank
 
 
 @kernel
-def is_representative(symmetry, sends, owner, newest):
+def is_representative(symmetry: Symmetry, sends: Sends, owner: int, newest: Int32s) -> bool:
     """Return whether no permutation of a frontier has a smaller rank, or equal rank and a smaller hash."""
     codes, names = symmetry.codes, symmetry.names
     if len(names) == 0:
@@ -165,7 +174,7 @@ def is_representative(symmetry, sends, owner, newest):
 
 
 @kernel
-def hash_orbit(symmetry, owner, newest):
+def hash_orbit(symmetry: Symmetry, owner: int, newest: Int32s) -> Word:
     """Return a hash of a frontier that is the same for all members of its orbit."""
     code = mix(np.uint64(31), symmetry.alike[newest[owner]])
     for process in range(len(newest)):
@@ -174,13 +183,15 @@ def hash_orbit(symmetry, owner, newest):
 
 
 @kernel
-def is_in_sample(symmetry, owner, newest):
+def is_in_sample(symmetry: Symmetry, owner: int, newest: Int32s) -> bool:
     """Return whether this frontier's orbit stays unreduced for the symmetry test."""
     return symmetry.one_in > 0 and hash_orbit(symmetry, owner, newest) % np.uint64(symmetry.one_in) == np.uint64(0)
 
 
 @kernel
-def is_pruned(symmetry, frontiers, frontier, other, event, sends, scratch):
+def is_pruned(
+    symmetry: Symmetry, frontiers: Frontiers, frontier: int, other: int, event: int, sends: Sends, scratch: Int32s
+) -> bool:
     """Return whether symmetry reduction drops the result when `frontier` receives `event`, sent from `other`.
 
     It does if the new frontier knows all sends, is no representative and is not needed for the symmetry test. `scratch`
@@ -204,18 +215,27 @@ def is_pruned(symmetry, frontiers, frontier, other, event, sends, scratch):
 
 
 @kernel
-def orbit_size(symmetry, owner, newest):
+def orbit_size(symmetry: Symmetry, owner: int, newest: Int32s) -> int:
     """Return the number of frontiers in this frontier's orbit, itself included."""
     names, codes = symmetry.names, symmetry.codes
     same = 0
     own = hash_frontier(codes, 0, names[0], owner, newest)
     for which in range(len(names)):
-        same += hash_frontier(codes, which, names[which], owner, newest) == own
-    return len(names) // same
+        if hash_frontier(codes, which, names[which], owner, newest) == own:
+            same += 1
+    return len(names) // same  # the orbit-stabiliser theorem
 
 
 @kernel
-def count_represented(symmetry, frontiers, entries, pasts, locals, end, counts):
+def count_represented(
+    symmetry: Symmetry,
+    frontiers: Frontiers,
+    entries: LocalEntries,
+    pasts: Pasts,
+    locals: LocalStates,
+    end: int,
+    counts: Words,
+) -> int:
     """Return how many local states the first `end` ones represent, all permutations included.
 
     Also writes one checksum for each permutation into `counts`. The checksums are equal if the unreduced frontiers,
@@ -230,16 +250,16 @@ def count_represented(symmetry, frontiers, entries, pasts, locals, end, counts):
         elif entries.frontier[local] > 0:
             total += 1
     for frontier in range(1, frontiers.size[0]):
-        here = 0
+        members = 0
         verdicts = 0
-        local = frontiers.locals[frontier]
-        while local > 0:
-            here += 1
-            verdicts |= locals.flags[local - 1]
-            local = entries.rest[local - 1]
+        local = frontiers.locals[frontier] - 1
+        while local >= 0:
+            members += 1
+            verdicts |= locals.flags[local]
+            local = entries.rest[local] - 1
         for which in range(len(names)):
             code = hash_frontier(codes, which, names[which], frontiers.owner[frontier], frontiers.newest[frontier])
-            counts[which] += mix(mix(mix(np.uint64(29), code), here), verdicts)
+            counts[which] += mix(mix(mix(np.uint64(29), code), members), verdicts)
     return total
 
 
@@ -256,25 +276,26 @@ SAMPLING_FACTOR = 8
 class Checksums(NamedTuple):
     """The sums of the symmetry test, one for each of the three permutations."""
 
-    which: Array  # the indices of the identity, the swap and the rotation
-    every: Array  # sums over all orbits
-    sampled: Array  # sums over one orbit in `one_in`
-    codes: Array  # scratch space
-    newest: Array  # scratch space
-    one_in: int
+    which: Int64s  # the indices of the identity, the swap and the rotation
+    every: Words  # sums over all orbits
+    sampled: Words  # sums over one orbit in `one_in`
+    codes: Words  # scratch space: the hashes of the current local state
+    newest: Int32s  # scratch space: the frontier after the current receipt
+    one_in: int  # the value that `Symmetry.one_in` gets once the test switches to a sample
 
 
 def new_checksums(symmetry: Symmetry, processes: int) -> Checksums:
     """Return checksums that are all zero."""
-    own = list(range(processes))
-    chosen = [own, [*own[1::-1], *own[2:]], [*own[1:], 0]] if len(symmetry.names) else []
+    identity = list(range(processes))
+    swap, rotation = [*reversed(identity[:2]), *identity[2:]], [*identity[1:], 0]
+    chosen = [identity, swap, rotation] if len(symmetry.names) else []
     which = np.array([symmetry.names.tolist().index(names) for names in chosen], np.int64)
     every, sampled, codes = (np.zeros(len(which), np.uint64) for _ in range(3))
     return Checksums(which, every, sampled, codes, np.zeros(processes, np.int32), SAMPLING_FACTOR * len(symmetry.names))
 
 
 @kernel
-def hash_local(checksums, symmetry, pasts, per_process, past):
+def hash_local(checksums: Checksums, symmetry: Symmetry, pasts: Pasts, per_process: int, past: int) -> None:
     """Write into `checksums.codes` the hashes of a local state's frontier and deliveries."""
     processes = len(checksums.newest)
     for place in range(len(checksums.which)):
@@ -286,7 +307,7 @@ def hash_local(checksums, symmetry, pasts, per_process, past):
 
 
 @kernel
-def hash_outcome(step, steps):
+def hash_outcome(step: int, steps: LocalSteps) -> Word:
     """Hash a call's outcome: whether the packet waits, or which properties the alternatives violate."""
     if step < 0:
         return mix(np.uint64(42), np.uint64(-step))
@@ -298,7 +319,7 @@ def hash_outcome(step, steps):
 
 
 @kernel
-def add_checksum(checksums, place, code, is_sampled):
+def add_checksum(checksums: Checksums, place: int, code: Word, is_sampled: bool) -> None:
     """Add a hash to the checksums of one permutation."""
     checksums.every[place] += code
     if is_sampled:
@@ -306,17 +327,20 @@ def add_checksum(checksums, place, code, is_sampled):
 
 
 @kernel
-def checksum_receipts(checksums, symmetry, pairs, results, entries, pasts, sends, packets, locals, steps, per_process):
+def checksum_receipts(
+    checksums: Checksums, symmetry: Symmetry, space: SpaceTables, pairs: Int32s, results: Int64s
+) -> int:
     """Add receipts to the checksums; `results` has the first step of each pair.
 
     Returns how many of the pairs were computed only for this check.
     """
+    pasts, sends, packets = space.pasts, space.sends, space.packets
     check_only = 0
     newest = checksums.newest
-    last = -1
+    last = -1  # the pairs of one local state are mostly adjacent, so its hashes are computed once
     for index in range(len(pairs)):
         local, packet = pairs[index, 0], pairs[index, 1]
-        past, event = locals.past[local], sends.known_as[packets.event[packet]]
+        past, event = space.locals.past[local], sends.known_as[packets.event[packet]]
         owner = pasts.owner[past]
         total = 0
         for process in range(len(newest)):
@@ -324,14 +348,15 @@ def checksum_receipts(checksums, symmetry, pairs, results, entries, pasts, sends
             total += sends.number[newest[process]]
         is_sampled = True
         if total == symmetry.most_sends:
-            check_only += not is_representative(symmetry, sends, owner, newest)
+            if not is_representative(symmetry, sends, owner, newest):
+                check_only += 1
             is_sampled = hash_orbit(symmetry, owner, newest) % np.uint64(checksums.one_in) == np.uint64(0)
             if not is_sampled and symmetry.one_in != EVERY_ORBIT:
                 continue
         if local != last:
-            hash_local(checksums, symmetry, pasts, per_process, past)
+            hash_local(checksums, symmetry, pasts, space.rules.per_process, past)
             last = local
-        outcome = hash_outcome(results[index], steps)
+        outcome = hash_outcome(results[index], space.steps)
         for place in range(len(checksums.which)):
             code = mix(checksums.codes[place], symmetry.codes[checksums.which[place], event])
             add_checksum(checksums, place, mix(code, outcome), is_sampled)
@@ -339,25 +364,28 @@ def checksum_receipts(checksums, symmetry, pairs, results, entries, pasts, sends
 
 
 @kernel
-def checksum_sends(checksums, symmetry, wanted, choices, send_steps, dest_bits, pasts, locals, steps, per_process):
+def checksum_sends(
+    checksums: Checksums, symmetry: Symmetry, space: SpaceTables, wanted: Int32s, choices: Int32s
+) -> None:
     """Add the sends of local states to the checksums. Symmetry never drops a state that can send."""
+    pasts, locals = space.pasts, space.locals
     for local in wanted:
         past = locals.past[local]
-        hash_local(checksums, symmetry, pasts, per_process, past)
+        hash_local(checksums, symmetry, pasts, space.rules.per_process, past)
         for choice in range(choices.shape[1]):
             dests = choices[pasts.owner[past], choice]
             if dests < 0:
                 continue
-            outcome = hash_outcome(send_steps.items[locals.sends[local] + choice], steps)
+            outcome = hash_outcome(space.send_steps.items[locals.sends[local] + choice], space.steps)
             for place in range(len(checksums.which)):
-                named = permute_set(dest_bits[dests], symmetry.names[checksums.which[place]])
+                named = permute_set(space.rules.dest_bits[dests], symmetry.names[checksums.which[place]])
                 add_checksum(checksums, place, mix(mix(checksums.codes[place], named), outcome), True)
 
 
 @kernel
-def drop_unsampled(entries, symmetry, pasts, locals):
+def drop_unsampled(entries: LocalEntries, symmetry: Symmetry, pasts: Pasts, locals: LocalStates) -> None:
     """Drop the local states that exist only for the symmetry test and are outside the new sample."""
     for local in range(entries.size[0]):
         past = locals.past[local]
         if entries.frontier[local] == CHECK_ONLY and not is_in_sample(symmetry, pasts.owner[past], pasts.newest[past]):
-            entries.frontier[local] = 0
+            entries.frontier[local] = DROPPED

@@ -10,14 +10,18 @@ Lists are linked: each item points to the next (`rest`). 0 ends a list, so lists
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, NamedTuple
+from typing import NamedTuple, Protocol
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Int64s, Words
 from ..explicit.tables import Array, new_hash_index
 
 SendScript = tuple[tuple[frozenset[int], ...], ...]
 """For each process, the destinations of its messages in the order of their sends."""
+
+DROPPED = 0
+"""Stored instead of the frontier for a local state that symmetry reduction drops, or that is not indexed yet."""
 
 SATURATED = -1
 """Stored instead of the frontier for a local state that knows as many sends as the bound allows."""
@@ -29,63 +33,63 @@ CHECK_ONLY = -2
 class Frontiers(NamedTuple):
     """Frontiers that allow another send. Entry 0 means none; entries 1 to n are those of the initial states."""
 
-    owner: Array
-    newest: Array  # (n): as in `Pasts`
-    total: Array  # number of messages that it knows
-    locals: Array  # its local states
-    sent: Array  # (n): the packets to each process that were sent by local states with this frontier
-    coexisting: Array  # linked list of the frontiers of other processes that can coexist
-    length: Array  # length of that list
-    hash: Array
-    table: Array
-    size: Array
+    owner: Int32s  # process index 0..n-1
+    newest: Int32s  # (n): as in `Pasts`
+    total: Int32s  # number of messages that it knows
+    locals: Int32s  # its local states
+    sent: Int32s  # (n): the packets to each process that were sent by local states with this frontier
+    coexisting: Int32s  # linked list of the frontiers of other processes that can coexist
+    length: Int32s  # length of that list
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class Cells(NamedTuple):
     """The cells of linked lists, for items that belong to several lists."""
 
-    item: Array
-    rest: Array
-    size: Array
+    item: Int32s
+    rest: Int32s  # the next cell
+    size: Int64s
 
 
 class LocalEntries(NamedTuple):
     """The index entry of each local state. `origin` and `received` narrow the search for coexisting frontiers."""
 
-    frontier: Array  # its frontier, SATURATED, CHECK_ONLY, or 0 if symmetry drops it
-    origin: Array  # the frontier before the step that first led to it
-    received: Array  # the send event received in that step, 0 for none
-    rest: Array  # the next local state of the same frontier
-    size: Array
+    frontier: Int32s  # its frontier, SATURATED, CHECK_ONLY or DROPPED
+    origin: Int32s  # the frontier before the step that first led to it
+    received: Int32s  # the send event received in that step, 0 for none
+    rest: Int32s  # the next local state of the same frontier
+    size: Int64s
 
 
 class PacketEntries(NamedTuple):
     """Each packet's successor in three lists: same frontier and destination, same event, and late packets."""
 
-    rest_sent: Array
-    rest_event: Array
-    rest_late: Array
-    size: Array
+    rest_sent: Int32s
+    rest_event: Int32s
+    rest_late: Int32s
+    size: Int64s
 
 
 class EventEntries(NamedTuple):
     """The index entry of each send event. Abstracted pasts let one *representative* stand for similar events."""
 
-    previous: Array  # the sender's previous send
-    packets: Array  # list of its packets
-    alike: Array  # of a representative: list of the events that it stands for
-    rest_alike: Array  # the next event in that list
-    told: Array  # of a representative: list of the frontiers that know it
-    length: Array  # length of that list
-    late: Array  # (n): of a representative: its packets to each process that were indexed in later rounds
-    size: Array
+    previous: Int32s  # the sender's previous send
+    packets: Int32s  # list of its packets
+    alike: Int32s  # of a representative: list of the events that it stands for
+    rest_alike: Int32s  # the next event in that list
+    told: Int32s  # of a representative: list of the frontiers that know it
+    length: Int32s  # length of that list
+    late: Int32s  # (n): of a representative: its packets to each process that were indexed in later rounds
+    size: Int64s
 
 
 class PairBuffer(NamedTuple):
     """(Local state, packet) pairs whose receipts are still to be computed."""
 
-    pairs: Array
-    size: Array
+    pairs: Int32s  # (2)
+    size: Int64s  # may exceed the capacity, which tells the caller that the last pairs did not fit
 
 
 def new_pair_buffer(capacity: int) -> PairBuffer:
@@ -93,7 +97,13 @@ def new_pair_buffer(capacity: int) -> PairBuffer:
     return PairBuffer(np.zeros((capacity, 2), np.int32), np.zeros(1, np.int64))
 
 
-def iter_pair_batches(closure: Any, add_pairs: Callable[[int], int], begin: int, end: int) -> Iterator[Array]:
+class HasBuffer(Protocol):
+    """A closure, which lets `iter_pair_batches` replace its buffer by a larger one."""
+
+    buffer: PairBuffer
+
+
+def iter_pair_batches(closure: HasBuffer, add_pairs: Callable[[int], int], begin: int, end: int) -> Iterator[Array]:
     """Yield the pairs of the objects `begin` to `end - 1`, in batches that fit `closure.buffer`; some may be empty.
 
     `add_pairs(i)` fills the buffer starting with object i, and returns the first object that it has not finished.

@@ -3,7 +3,7 @@
 `Closure` tells from causal pasts whether a packet can meet a local state. That fails here: an acknowledgement is in no
 causal past, so a past does not show whether it was sent or received. This closure therefore tracks every
 *transmission*, a step that sends any packet (docs/internals/histories.md). Its tables are in `net`:
-- a *node* (`net.parts`) is a local state plus the transmissions that it knows of and the packets that it has received;
+- a *node* (`net.nodes`) is a local state plus the transmissions that it knows of and the packets that it has received;
 - a *parcel* is a packet plus the transmission (`net.events`) that produced it;
 - a *frontier* is a process with the newest transmission that it knows of each process. Two frontiers are *linked* if
   they can coexist in a run. A node is offered the parcels that it knows of, and those sent from linked frontiers.
@@ -66,10 +66,10 @@ class TransmissionClosure:
         self.violations = new_violation_log()
         self.net = new_transmission_tables(self.space.system)
         self.pairs = self.rounds = 0
-        self._indexed = {"events": 1, "parts": 0, "parcels": 1}
+        self._indexed = {"events": 1, "nodes": 0, "parcels": 1}
         for process, state in enumerate(self.starts):
             self.net.knowledge.owner[process] = process
-            intern_node(self.net.parts, state, intern_knowledge(self.net.knowledge), 0, 0)
+            intern_node(self.net.nodes, state, intern_knowledge(self.net.knowledge), 0, 0)
         record_initial(self.violations, self.space.locals, self.space.processes)
 
     def run(self) -> None:
@@ -77,15 +77,15 @@ class TransmissionClosure:
         while not self._must_stop():
             if self.net.has_others[0] and self.max_sends < self.space.bounds.sends:
                 self._restart(self.space.bounds.sends)
-            events, parts, parcels = (self._take_pending(name) for name in ("events", "parts", "parcels"))
-            if parts[0] == parts[1]:
+            events, nodes, parcels = (self._take_pending(name) for name in ("events", "nodes", "parcels"))
+            if nodes[0] == nodes[1]:
                 self.complete = True
                 return
             self._index_range(index_transmissions, *events)
-            self._index_range(index_nodes, *parts)
+            self._index_range(index_nodes, *nodes)
             index_parcels(self.net, *parcels)
             self.rounds += 1
-            if not (self._take_own_steps(*parts) and self._process_pairs(parts, parcels)):
+            if not (self._take_own_steps(*nodes) and self._process_pairs(nodes, parcels)):
                 return
 
     def link_all_frontiers(self) -> TransmissionClosure:
@@ -103,7 +103,7 @@ class TransmissionClosure:
         if self.net.endless[0]:
             self.watch.reason = ENDLESS_REASON
             return True
-        sizes = int(self.net.parts.size[0]), self.pairs, int(self.net.parcels.size[0]) - 1
+        sizes = int(self.net.nodes.size[0]), self.pairs, int(self.net.parcels.size[0]) - 1
         return self.watch.must_stop(*sizes, self.rounds, "histories")
 
     def _take_pending(self, name: str) -> tuple[int, int]:
@@ -122,32 +122,29 @@ class TransmissionClosure:
 
     def _take_own_steps(self, begin: int, end: int) -> bool:
         """Take the sends, internal steps and crashes of the nodes `begin` to `end - 1`; False if interrupted."""
-        space, parts = self.space, self.net.parts
+        space, nodes = self.space, self.net.nodes
         own = np.arange(begin, end, dtype=np.int32)
-        states = parts.state[begin:end]
-        total = self.net.frontiers.total[parts.frontier[begin:end]]
+        states = nodes.state[begin:end]
+        total = self.net.frontiers.total[nodes.frontier[begin:end]]
         senders = own[(total < space.bounds.sends) & (space.locals.sent[states] < space.per_process)]
         others = own if space.system.has_internal or space.system.crashes else own[:0]
         pairs = np.zeros((0, 2), np.int32)
-        if not self._compute_local_steps(pairs, np.unique(parts.state[senders]), np.unique(parts.state[others])):
+        if not self._compute_local_steps(pairs, np.unique(nodes.state[senders]), np.unique(nodes.state[others])):
             return False
         width = space.choices.shape[1]
         for chosen in _split_batches(senders, BATCH_SIZE // width):
             self._reserve(len(chosen) * width)
-            take_sends(
-                self.net, chosen, width, self.violations, space.send_steps, space.steps, space.local_packets,
-                space.locals, space.packets, space.pasts, space.sends, space.rules, space.script,
-            )  # fmt: skip
+            take_sends(self.net, space.kernel_tables, self.violations, chosen)
         for take in (take_internals, take_crashes) if space.system.crashes else (take_internals,):
             for chosen in _split_batches(others, BATCH_SIZE):
                 self._reserve(len(chosen))
-                take(self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets)
+                take(self.net, space.kernel_tables, self.violations, chosen)
         return True
 
-    def _process_pairs(self, parts: tuple[int, int], parcels: tuple[int, int]) -> bool:
+    def _process_pairs(self, nodes: tuple[int, int], parcels: tuple[int, int]) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
-        sends, (first, end) = self.space.bounds.sends, parts
-        new_nodes = iter_pair_batches(self, lambda i: int(pair_nodes(self.net, self.buffer, i, end, sends)), *parts)
+        sends, (first, end) = self.space.bounds.sends, nodes
+        new_nodes = iter_pair_batches(self, lambda i: int(pair_nodes(self.net, self.buffer, i, end, sends)), *nodes)
         new_parcels = iter_pair_batches(
             self, lambda i: int(pair_parcels(self.net, self.buffer, i, parcels[1], first, sends)), *parcels
         )
@@ -158,16 +155,13 @@ class TransmissionClosure:
         space, net = self.space, self.net
         if net.most_faults:
             pairs = pairs[: drop_excess_faults(net, pairs)]
-        local_pairs = np.stack([net.parts.state[pairs[:, 0]], net.parcels.packet[pairs[:, 1]]], axis=1)
+        local_pairs = np.stack([net.nodes.state[pairs[:, 0]], net.parcels.packet[pairs[:, 1]]], axis=1)
         none = np.zeros(0, np.int32)
         if not self._compute_local_steps(local_pairs, none, none) or self._must_stop():
             return False
         self.pairs += len(pairs)
         self._reserve(len(pairs))
-        take_receipts(
-            self.net, pairs, self.violations, space.known_steps, space.steps, space.local_packets, space.locals,
-            space.packets,
-        )  # fmt: skip
+        take_receipts(self.net, space.kernel_tables, self.violations, pairs)
         return True
 
     def _reserve(self, steps: int) -> None:
@@ -181,7 +175,7 @@ class TransmissionClosure:
         self.net = net._replace(
             knowledge=reserve_hashed(net.knowledge, (2 + lost) * steps + 1),
             events=reserve_hashed(net.events, steps),
-            parts=reserve_hashed(net.parts, steps),
+            nodes=reserve_hashed(net.nodes, steps),
             received=reserve_hashed(net.received, received),
         )
 
@@ -217,13 +211,13 @@ class TransmissionClosure:
     @property
     def effort(self) -> int:
         """The approximate number of global states that an explicit search visits in the time of this closure."""
-        return int(self.net.parts.size[0]) * (LINKED_COST if self._was_linked or self.net.has_others[0] else 1)
+        return int(self.net.nodes.size[0]) * (LINKED_COST if self._was_linked or self.net.has_others[0] else 1)
 
     @property
     def note(self) -> str:
         """A note for the result, with the numbers of nodes and parcels."""
-        parts, parcels = int(self.net.parts.size[0]), int(self.net.parcels.size[0]) - 1
-        return f"counted separately for each history of transmissions: {parts:,} local states, {parcels:,} packets"
+        nodes, parcels = int(self.net.nodes.size[0]), int(self.net.parcels.size[0]) - 1
+        return f"counted separately for each history of transmissions: {nodes:,} local states, {parcels:,} packets"
 
     def count_unreduced(self) -> None:
         """Return None: this closure has no symmetry reduction."""

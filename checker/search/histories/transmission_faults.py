@@ -1,38 +1,44 @@
 """Kernels that apply channel order and faults when the histories engine pairs local states with packets.
 
 A *transmission* is a step that sends packets. A process's *knowledge* is the transmissions that it knows of, the
-packets that it has received, and its faults. A *node* (`net.parts`) is a local state with its knowledge, and a *parcel*
+packets that it has received, and its faults. A *node* (`net.nodes`) is a local state with its knowledge, and a *parcel*
 is a packet with its transmission. `transmission_tables` describes the tables `net`.
 
 Each fault is charged to one process: a crash or restart to its process, a duplicate or loss to the packet's receiver. A
 transmission records the faults of its process so far, so the faults in a past can be added up like its sends.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
-import numpy as np
-
+from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.enabled_actions import FIFO_DELIVERY, UNORDERED
 from ..explicit.local_steps import WAITS
-from ..explicit.tables import CRASHED_ID, find_slot, pair_key
+from ..explicit.tables import (
+    CRASHED_ID,
+    IntMap,
+    SpaceTables,
+    find_slot,
+    pair_key,
+)
 from .transmission_steps import copy_knowledge, has_received, insert_received, intern_knowledge, newest_known, take_step
-from .transmission_tables import CRASH, DUPLICATE, LOSS, RESTART
+from .transmission_tables import COUNT_BITS, CRASH, DUPLICATE, LOSS, RESTART, TransmissionTables
+from .violations import ViolationLog
 
-BORROW_BITS = (DUPLICATE + LOSS + CRASH + RESTART) << 11
+BORROW_BITS = (DUPLICATE + LOSS + CRASH + RESTART) << (COUNT_BITS - 1)
 """The highest bit of each count. A subtraction sets one of them if a count becomes negative."""
 
 
 @kernel
-def faults_allowed(faults, max_faults):
+def faults_allowed(faults: int, max_faults: int) -> bool:
     """Return whether each of the four counts in `faults` is at most that in `max_faults`."""
     return (max_faults - faults) & BORROW_BITS == 0
 
 
 @kernel
-def count_faults(net, known, parcel):
+def count_faults(net: TransmissionTables, known: int, parcel: int) -> int:
     """Return the packed fault counts that the knowledge `known` and the parcel (0: none) know of together."""
     knowledge = net.knowledge
     total = knowledge.faults[known]
@@ -44,12 +50,12 @@ def count_faults(net, known, parcel):
 
 
 @kernel
-def drop_excess_faults(net, pairs):
+def drop_excess_faults(net: TransmissionTables, pairs: Int32s) -> int:
     """Remove the (node, parcel) pairs that meet only after more faults than allowed; return how many are left."""
     kept = 0
     for place in range(len(pairs)):
         node, parcel = pairs[place, 0], pairs[place, 1]
-        known = net.parts.knowledge[node]
+        known = net.nodes.knowledge[node]
         again = DUPLICATE if has_received(net.received, net.knowledge.received[known], parcel) else 0
         if faults_allowed(count_faults(net, known, parcel) + again, net.most_faults):
             pairs[kept, 0], pairs[kept, 1] = node, parcel
@@ -58,14 +64,14 @@ def drop_excess_faults(net, pairs):
 
 
 @inlined
-def find_receive_step(net, node, parcel, known_steps):
+def find_receive_step(net: TransmissionTables, node: int, parcel: int, known_steps: IntMap) -> int:
     """Return the first local step in which a node receives a parcel; negative if it waits or is not computed."""
-    place = find_slot(known_steps.keys, pair_key(net.parts.state[node], net.parcels.packet[parcel]))
-    return known_steps.values[place] if known_steps.keys[place] != 0 else np.int32(WAITS)
+    place = find_slot(known_steps.keys, pair_key(net.nodes.state[node], net.parcels.packet[parcel]))
+    return known_steps.values[place] if known_steps.keys[place] != 0 else WAITS
 
 
 @kernel
-def newest_unreceived(net, known, event, end):
+def newest_unreceived(net: TransmissionTables, known: int, event: int, end: int) -> int:
     """Return the newest parcel in transit to the owner of `known` from `event` or its process's earlier ones.
 
     Only parcels with numbers below `end` count; on one channel, older parcels have lower numbers. 0 if there is none.
@@ -84,7 +90,7 @@ def newest_unreceived(net, known, event, end):
 
 
 @kernel
-def add_fault(net, known, fault, lost):
+def add_fault(net: TransmissionTables, known: int, fault: int, lost: int) -> int:
     """Return the knowledge with one more fault; `lost` is the parcel that the fault loses, or 0."""
     new = copy_knowledge(net.knowledge, known)
     net.knowledge.faults[new] += fault
@@ -94,15 +100,15 @@ def add_fault(net, known, fault, lost):
 
 
 @kernel
-def lose_parcels_ahead(net, node, parcel, known_steps):
+def lose_parcels_ahead(net: TransmissionTables, node: int, parcel: int, known_steps: IntMap) -> int:
     """Return a node's knowledge after the loss of all parcels that a FIFO channel would hand over before `parcel`.
 
     Returns -1 if the bound does not allow these losses. A duplicate has no fixed position, so nothing precedes it.
     """
-    known = np.int64(net.parts.knowledge[node])
+    known = net.nodes.knowledge[node]
     if has_received(net.received, net.knowledge.received[known], parcel):
         return known
-    ahead = newest_unreceived(net, known, net.parcels.transmission[parcel], np.int64(parcel))
+    ahead = newest_unreceived(net, known, net.parcels.transmission[parcel], parcel)
     while ahead > 0:
         if net.channel == FIFO_DELIVERY or find_receive_step(net, node, ahead, known_steps) >= 0:
             if not faults_allowed(count_faults(net, known, parcel) + LOSS, net.most_faults):
@@ -113,24 +119,24 @@ def lose_parcels_ahead(net, node, parcel, known_steps):
 
 
 @kernel
-def take_receipts(net, pairs, violations, known_steps, steps, local_packets, locals, packets):
+def take_receipts(net: TransmissionTables, space: SpaceTables, violations: ViolationLog, pairs: Int32s) -> None:
     """Take the receive steps of those (node, parcel) pairs that the channels allow."""
     for index in range(len(pairs)):
         node, parcel = pairs[index, 0], pairs[index, 1]
-        step = find_receive_step(net, node, parcel, known_steps)
-        known = np.int64(net.parts.knowledge[node])
+        step = find_receive_step(net, node, parcel, space.known_steps)
+        known = net.nodes.knowledge[node]
         if step >= 0 and net.channel != UNORDERED:
-            known = lose_parcels_ahead(net, node, parcel, known_steps)
+            known = lose_parcels_ahead(net, node, parcel, space.known_steps)
         if known >= 0:
-            take_step(net, node, known, parcel, step, 0, violations, steps, local_packets, locals, packets)
+            take_step(net, space, violations, node, known, parcel, step, False)
 
 
 @kernel
-def take_crashes(net, wanted, violations, steps, local_packets, locals, packets):
+def take_crashes(net: TransmissionTables, space: SpaceTables, violations: ViolationLog, wanted: Int32s) -> None:
     """Let the nodes `wanted` crash, or restart if they have crashed, as far as the bound allows."""
     for node in wanted:
-        state, known = net.parts.state[node], net.parts.knowledge[node]
-        fault = RESTART if locals.model[state] == CRASHED_ID else CRASH
+        state, known = net.nodes.state[node], net.nodes.knowledge[node]
+        fault = RESTART if space.locals.model[state] == CRASHED_ID else CRASH
         if faults_allowed(count_faults(net, known, 0) + fault, net.most_faults):
             after = add_fault(net, known, fault, 0)
-            take_step(net, node, after, 0, locals.fault[state], 0, violations, steps, local_packets, locals, packets)
+            take_step(net, space, violations, node, after, 0, space.locals.fault[state], False)

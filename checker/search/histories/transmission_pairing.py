@@ -1,6 +1,6 @@
 """Kernels that index nodes and parcels by frontier, and list once each pair of them that can meet in a run.
 
-A *transmission* is a step that sends packets. A *node* (`net.parts`) is a local state with the transmissions that it
+A *transmission* is a step that sends packets. A *node* (`net.nodes`) is a local state with the transmissions that it
 knows of, and a *parcel* is a packet with its transmission. A *frontier* is a process with the newest transmission that
 it knows of each process. `cells` store linked lists; `transmission_tables` describes the tables `net`.
 
@@ -8,7 +8,7 @@ A parcel is indexed no later than any node that knows of its transmission. So a 
 nodes that do not know of it.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -16,13 +16,14 @@ from precede.checker.support.native.kernels import kernel
 from .compatibility import count_joint_sends
 from .index import add_frontier, find_frontier, find_frontier_with, link_coexisting
 from .pairing import add_pair
+from .tables import PairBuffer
 from .transmission_faults import faults_allowed
 from .transmission_steps import has_received
-from .transmission_tables import DUPLICATE
+from .transmission_tables import DUPLICATE, TransmissionTables
 
 
 @kernel
-def frontier_after(net, event):
+def frontier_after(net: TransmissionTables, event: int) -> int:
     """Return the frontier of a process just after a transmission."""
     events = net.events
     newest = net.knowledge.newest[events.before[event]]
@@ -30,13 +31,14 @@ def frontier_after(net, event):
 
 
 @kernel
-def intern_frontier(net, known, origin, received, max_sends):
+def intern_frontier(net: TransmissionTables, known: int, origin: int, received: int, max_sends: int) -> int:
     """Return the frontier of the knowledge `known`, indexing it if it is new; -1 if cells may run out."""
     frontiers, events = net.frontiers, net.events
     owner, newest = net.knowledge.owner[known], net.knowledge.newest[known]
     frontier, hash = find_frontier(frontiers, owner, newest)
     if frontier > 0:
         return frontier
+    # At worst it is linked both ways with every older frontier, and listed under each transmission that it knows.
     needed = 2 * frontiers.size[0]
     for event in newest:
         needed += events.number[event]
@@ -50,7 +52,7 @@ def intern_frontier(net, known, origin, received, max_sends):
 
 
 @kernel
-def index_transmissions(net, begin, end, max_frontiers, max_sends):
+def index_transmissions(net: TransmissionTables, begin: int, end: int, max_frontiers: int, max_sends: int) -> int:
     """Index the frontiers just before the transmissions `begin` to `end - 1`.
 
     Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed transmission.
@@ -68,9 +70,9 @@ def index_transmissions(net, begin, end, max_frontiers, max_sends):
 
 
 @kernel
-def index_nodes(net, begin, end, max_frontiers, max_sends):
+def index_nodes(net: TransmissionTables, begin: int, end: int, max_frontiers: int, max_sends: int) -> int:
     """Index the nodes `begin` to `end - 1` by frontier. Stop and return as `index_transmissions` does."""
-    nodes = net.parts
+    nodes = net.nodes
     for node in range(begin, end):
         if net.frontiers.size[0] >= max_frontiers:
             return node
@@ -84,7 +86,7 @@ def index_nodes(net, begin, end, max_frontiers, max_sends):
 
 
 @kernel
-def index_parcels(net, begin, end):
+def index_parcels(net: TransmissionTables, begin: int, end: int) -> None:
     """Index the parcels `begin` to `end - 1` by the frontiers before their transmissions."""
     parcels = net.parcels
     for parcel in range(begin, end):
@@ -95,7 +97,7 @@ def index_parcels(net, begin, end):
 
 
 @kernel
-def within_send_bound(net, frontier, event, max_sends):
+def within_send_bound(net: TransmissionTables, frontier: int, event: int, max_sends: int) -> bool:
     """Return whether a frontier plus a transmission that it does not know of stays within the bound on sends."""
     if net.events.is_send[event] == 0:
         return True
@@ -105,21 +107,21 @@ def within_send_bound(net, frontier, event, max_sends):
 
 
 @kernel
-def pair_with_known(net, buffer, node):
+def pair_with_known(net: TransmissionTables, buffer: PairBuffer, node: int) -> None:
     """Pair a node with the parcels to its process that it knows of and has not received.
 
     If duplicates are allowed, offer the received ones again.
     """
     knowledge, parcels = net.knowledge, net.parcels
-    known = net.parts.knowledge[node]
-    again = faults_allowed(knowledge.faults[known] + DUPLICATE, net.most_faults)
+    known = net.nodes.knowledge[node]
+    may_duplicate = faults_allowed(knowledge.faults[known] + DUPLICATE, net.most_faults)
     for process in range(knowledge.newest.shape[1]):
         event = knowledge.newest[known, process]
         while event > 0:
             parcel = net.events.first[event]
             while parcel > 0 and parcel < parcels.size[0] and parcels.transmission[parcel] == event:
                 if parcels.to[parcel] == knowledge.owner[known] and (
-                    again or not has_received(net.received, knowledge.received[known], parcel)
+                    may_duplicate or not has_received(net.received, knowledge.received[known], parcel)
                 ):
                     add_pair(buffer, node, parcel)
                 parcel += 1
@@ -127,7 +129,7 @@ def pair_with_known(net, buffer, node):
 
 
 @kernel
-def pair_nodes(net, buffer, begin, end, max_sends):
+def pair_nodes(net: TransmissionTables, buffer: PairBuffer, begin: int, end: int, max_sends: int) -> int:
     """Pair the nodes `begin` to `end - 1` with all indexed parcels.
 
     Returns the first node whose pairs did not fit into the buffer, or `end`.
@@ -135,7 +137,7 @@ def pair_nodes(net, buffer, begin, end, max_sends):
     for node in range(begin, end):
         size = buffer.size[0]
         pair_with_known(net, buffer, node)
-        frontier = net.parts.frontier[node]
+        frontier = net.nodes.frontier[node]
         owner = net.frontiers.owner[frontier]
         cell = net.frontiers.coexisting[frontier]
         while cell > 0:
@@ -152,7 +154,7 @@ def pair_nodes(net, buffer, begin, end, max_sends):
 
 
 @kernel
-def pair_parcels(net, buffer, begin, end, before, max_sends):
+def pair_parcels(net: TransmissionTables, buffer: PairBuffer, begin: int, end: int, before: int, max_sends: int) -> int:
     """Pair the parcels `begin` to `end - 1` with the nodes below `before`. Return as `pair_nodes` does."""
     frontiers = net.frontiers
     for parcel in range(begin, end):
@@ -164,11 +166,11 @@ def pair_parcels(net, buffer, begin, end, before, max_sends):
             if frontiers.owner[frontier] == net.parcels.to[parcel] and within_send_bound(
                 net, frontier, event, max_sends
             ):
-                node = frontiers.locals[frontier]
-                while node > 0:
-                    if node - 1 < before:
-                        add_pair(buffer, node - 1, parcel)
-                    node = net.parts.rest[node - 1]
+                node = frontiers.locals[frontier] - 1
+                while node >= 0:
+                    if node < before:
+                        add_pair(buffer, node, parcel)
+                    node = net.nodes.rest[node] - 1
             cell = net.cells.rest[cell]
         if buffer.size[0] > len(buffer.pairs):
             buffer.size[0] = size

@@ -1,28 +1,33 @@
 """Kernels that apply one process's steps in the histories engine: they update knowledge, and create nodes and parcels.
 
 A *transmission* is a step that sends packets. A process's *knowledge* is the newest transmission that it knows of each
-process (its *frontier*), the packets that it has received, and its faults. A *node* (`net.parts`) is a local state with
+process (its *frontier*), the packets that it has received, and its faults. A *node* (`net.nodes`) is a local state with
 its knowledge, and a *parcel* is a packet with its transmission. `transmission_tables` describes the tables `net`.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.causal_pasts import is_subset
 from ..explicit.interning import intern_held
 from ..explicit.local_checks import NEEDLESS_DELAY
 from ..explicit.local_steps import WAITS_NEEDLESSLY
-from ..explicit.tables import mix
-from .transmission_tables import DUPLICATE
-from .violations import record_violation
+from ..explicit.tables import (
+    HeldLists,
+    SpaceTables,
+    mix,
+)
+from .transmission_tables import DUPLICATE, Knowledge, Nodes, TransmissionTables
+from .violations import ViolationLog, record_violation
 
 
 @kernel
-def copy_knowledge(knowledge, known):
+def copy_knowledge(knowledge: Knowledge, known: int) -> int:
     """Write a copy of the entry `known` at index `size`, to be changed and interned."""
     new = knowledge.size[0]
     knowledge.owner[new] = knowledge.owner[known]
@@ -34,7 +39,7 @@ def copy_knowledge(knowledge, known):
 
 
 @kernel
-def intern_knowledge(knowledge):
+def intern_knowledge(knowledge: Knowledge) -> int:
     """Intern the knowledge that was written at index `size`, and return its number."""
     new = knowledge.size[0]
     hash = mix(mix(mix(np.uint64(31), knowledge.owner[new]), knowledge.received[new]), knowledge.faults[new])
@@ -58,8 +63,11 @@ def intern_knowledge(knowledge):
 
 
 @kernel
-def insert_received(received, items, parcel):
-    """Return the descending list `items` with `parcel` inserted."""
+def insert_received(received: HeldLists, items: int, parcel: int) -> int:
+    """Return the descending list `items` with `parcel` inserted.
+
+    Lists are immutable, so the larger items are put back in front of `parcel` one by one, the smallest first.
+    """
     rest = items
     while rest > 0 and received.event[rest] > parcel:
         rest = received.rest[rest]
@@ -78,7 +86,7 @@ def insert_received(received, items, parcel):
 
 
 @kernel
-def has_received(received, items, parcel):
+def has_received(received: HeldLists, items: int, parcel: int) -> bool:
     """Return whether a parcel is in the descending list `items`."""
     while items > 0 and received.event[items] > parcel:
         items = received.rest[items]
@@ -86,7 +94,7 @@ def has_received(received, items, parcel):
 
 
 @inlined
-def newest_known(net, known, parcel, process):
+def newest_known(net: TransmissionTables, known: int, parcel: int, process: int) -> int:
     """Return the newest transmission of a process that `known` or the parcel (0: none) knows of."""
     knowledge, events = net.knowledge, net.events
     mine = knowledge.newest[known, process]
@@ -98,7 +106,7 @@ def newest_known(net, known, parcel, process):
 
 
 @kernel
-def learn_receipt(net, known, parcel):
+def learn_receipt(net: TransmissionTables, known: int, parcel: int) -> int:
     """Return the receiver's knowledge after a receipt: it gains the parcel and the sender's known transmissions.
 
     A parcel that it has received before counts as a duplicate.
@@ -115,7 +123,7 @@ def learn_receipt(net, known, parcel):
 
 
 @kernel
-def learn_transmission(net, known, event):
+def learn_transmission(net: TransmissionTables, known: int, event: int) -> int:
     """Return the knowledge of a process just after its own transmission."""
     new = copy_knowledge(net.knowledge, known)
     net.knowledge.newest[new, net.knowledge.owner[known]] = event
@@ -123,9 +131,14 @@ def learn_transmission(net, known, event):
 
 
 @kernel
-def intern_transmission(net, known, step, is_send, origin, received, steps, local_packets, packets):
-    """Return the number of the transmission by `step` with knowledge `known`; create its parcels if it is new."""
-    events, parcels = net.events, net.parcels
+def intern_transmission(
+    net: TransmissionTables, space: SpaceTables, known: int, step: int, is_send: bool, origin: int, received: int
+) -> int:
+    """Return the number of the transmission by `step` with knowledge `known`; create its parcels if it is new.
+
+    `origin` and `received` are as in `Transmissions`.
+    """
+    events, parcels, steps, packets = net.events, net.parcels, space.steps, space.packets
     hash = mix(mix(np.uint64(32), known), step)
     mask = np.uint64(len(events.table) - 1)
     slot = hash & mask
@@ -141,7 +154,7 @@ def intern_transmission(net, known, step, is_send, origin, received, steps, loca
     events.step[new] = step
     events.sender[new] = sender
     events.number[new] = events.number[previous] + 1
-    events.sent[new] = events.sent[previous] + is_send
+    events.sent[new] = events.sent[previous] + 1 if is_send else events.sent[previous]
     events.is_send[new] = is_send
     events.previous[new] = previous
     events.origin[new] = origin
@@ -153,12 +166,13 @@ def intern_transmission(net, known, step, is_send, origin, received, steps, loca
     events.size[0] = new + 1
     repeats = 0
     while previous > 0:
-        repeats += events.step[previous] == step
+        if events.step[previous] == step:
+            repeats += 1
         previous = events.previous[previous]
     if repeats > net.most_repeats:
         net.endless[0] = 1
     for item in range(steps.first[step], steps.first[step] + steps.length[step]):
-        packet = local_packets.items[item]
+        packet = space.local_packets.items[item]
         parcel = parcels.size[0]
         parcels.packet[parcel] = packet
         parcels.transmission[parcel] = new
@@ -170,7 +184,7 @@ def intern_transmission(net, known, step, is_send, origin, received, steps, loca
 
 
 @kernel
-def intern_node(nodes, state, known, origin, received):
+def intern_node(nodes: Nodes, state: int, known: int, origin: int, received: int) -> int:
     """Return the number of a node, adding it if it is new. `origin` is the frontier before the step that leads to it,
     and `received` the transmission received in that step."""
     hash = mix(mix(np.uint64(33), state), known)
@@ -194,7 +208,7 @@ def intern_node(nodes, state, known, origin, received):
 
 
 @kernel
-def count_sends(net, known, parcel):
+def count_sends(net: TransmissionTables, known: int, parcel: int) -> int:
     """Return the number of sends that `known` and the parcel (0: none) know of together."""
     total = 0
     for process in range(net.knowledge.newest.shape[1]):
@@ -203,12 +217,21 @@ def count_sends(net, known, parcel):
 
 
 @kernel
-def take_step(net, node, known, parcel, step, is_send, violations, steps, local_packets, locals, packets):
+def take_step(
+    net: TransmissionTables,
+    space: SpaceTables,
+    violations: ViolationLog,
+    node: int,
+    known: int,
+    parcel: int,
+    step: int,
+    is_send: bool,
+) -> None:
     """Apply a local step and its alternatives to a node and a parcel (0: none), and record any violations.
 
     `known` is the node's knowledge, with the losses, crash or restart that the step needs.
     """
-    origin = net.parts.frontier[node]
+    steps, origin = space.steps, net.nodes.frontier[node]
     if step == WAITS_NEEDLESSLY:
         record_violation(violations, NEEDLESS_DELAY, count_sends(net, known, parcel), node, parcel, -1)
     if step < 0:
@@ -218,65 +241,62 @@ def take_step(net, node, known, parcel, step, is_send, violations, steps, local_
         known = learn_receipt(net, known, parcel)
     while step >= 0:
         after = known
-        if is_send != 0 or steps.length[step] > 0:
-            event = intern_transmission(net, known, step, is_send, origin, received, steps, local_packets, packets)
+        if is_send or steps.length[step] > 0:
+            event = intern_transmission(net, space, known, step, is_send, origin, received)
             after = learn_transmission(net, known, event)
-            if is_send == 0:
+            if not is_send:
                 net.has_others[0] = 1
-        new = intern_node(net.parts, steps.next[step], after, origin, received)
-        locals.reached[steps.next[step]] = 1
+        new = intern_node(net.nodes, steps.next[step], after, origin, received)
+        space.locals.reached[steps.next[step]] = 1
         if steps.flags[step] != 0:
             record_violation(violations, steps.flags[step], count_sends(net, after, 0), new, 0, new)
         step = steps.alternative[step]
 
 
 @kernel
-def reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules):
+def reaches_all(space: SpaceTables, step: int) -> bool:
     """Return whether a send transmits to every destination, except a sender that takes its copy at once."""
-    past = locals.past[steps.next[step]]
+    steps, packets, pasts, rules = space.steps, space.packets, space.pasts, space.rules
+    past = space.locals.past[steps.next[step]]
     owner = pasts.owner[past]
     event = pasts.newest[past, owner]
-    missed = rules.dest_bits[sends.dests[event]]
+    missed = rules.dest_bits[space.sends.dests[event]]
     if rules.takes_own:
         missed &= ~(np.uint64(1) << np.uint64(owner))
     for item in range(steps.first[step], steps.first[step] + steps.length[step]):
-        packet = local_packets.items[item]
+        packet = space.local_packets.items[item]
         if packets.event[packet] == event:
             missed &= ~(np.uint64(1) << np.uint64(packets.to[packet]))
     return missed == np.uint64(0)
 
 
 @kernel
-def take_sends(
-    net, wanted, width, violations, send_steps, steps, local_packets, locals, packets, pasts, sends, rules, script
-):
+def take_sends(net: TransmissionTables, space: SpaceTables, violations: ViolationLog, wanted: Int32s) -> None:
     """Take the sends of the nodes `wanted` that the scenario allows. The local steps must be computed already."""
+    pasts, locals, script = space.pasts, space.locals, space.script
+    is_scripted = len(script.on) > 0
     for node in wanted:
-        state = net.parts.state[node]
+        state = net.nodes.state[node]
         past, sent = locals.past[state], locals.sent[state]
         owner = pasts.owner[past]
-        for choice in range(width):
-            if len(script.on) > 0 and not (
-                script.choice[owner, sent] == choice and is_subset(script.after[owner, sent], pasts.own[past])
-            ):
+        if is_scripted and not is_subset(script.after[owner, sent], pasts.own[past]):
+            continue
+        for choice in range(space.system.width):
+            if is_scripted and script.choice[owner, sent] != choice:
                 continue
-            step = send_steps.items[locals.sends[state] + choice]
-            take_step(
-                net, node, net.parts.knowledge[node], 0, step, 1, violations, steps, local_packets, locals, packets
-            )
+            step = space.send_steps.items[locals.sends[state] + choice]
+            take_step(net, space, violations, node, net.nodes.knowledge[node], 0, step, True)
             while step >= 0:
-                if not reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules):
+                if not reaches_all(space, step):
                     net.passes_on[0] = 1
-                step = steps.alternative[step]
+                step = space.steps.alternative[step]
 
 
 @kernel
-def take_internals(net, wanted, violations, steps, local_packets, locals, packets):
+def take_internals(net: TransmissionTables, space: SpaceTables, violations: ViolationLog, wanted: Int32s) -> None:
     """Take the internal steps of the nodes `wanted`, and record messages that they hold back needlessly."""
     for node in wanted:
-        state = net.parts.state[node]
-        if locals.flags[state] & NEEDLESS_DELAY != 0:
-            cost = count_sends(net, net.parts.knowledge[node], 0)
-            record_violation(violations, NEEDLESS_DELAY, cost, node, 0, node)
-        step = locals.internal[state]
-        take_step(net, node, net.parts.knowledge[node], 0, step, 0, violations, steps, local_packets, locals, packets)
+        state, known = net.nodes.state[node], net.nodes.knowledge[node]
+        if space.locals.flags[state] & NEEDLESS_DELAY != 0:
+            record_violation(violations, NEEDLESS_DELAY, count_sends(net, known, 0), node, 0, node)
+        take_step(net, space, violations, node, known, 0, space.locals.internal[state], False)

@@ -3,7 +3,7 @@
 - A *transmission* is a step that sends a message or transmits any packet.
 - The *knowledge* of a process is the newest transmission that it knows of each process (its *frontier*), the packets
   that it has received, and the numbers of its own faults.
-- A *node* (field `parts`) is a local state together with its process's knowledge.
+- A *node* is a local state together with its process's knowledge.
 - A *parcel* is a packet together with the transmission that produced it.
 """
 
@@ -13,45 +13,47 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Int64s, Words
 from ..explicit.enabled_actions import SystemConfig
 from ..explicit.tables import Array, HeldLists, new_hash_index
 from .tables import Cells, Frontiers
 
-DUPLICATE, LOSS, CRASH, RESTART = 1, 1 << 12, 1 << 24, 1 << 36
-"""One fault of each kind. A sum of them holds all four counts in one integer, in 12 bits each."""
+COUNT_BITS = 12
+DUPLICATE, LOSS, CRASH, RESTART = (1 << (COUNT_BITS * kind) for kind in range(4))
+"""One fault of each kind. A sum of them holds all four counts in one integer, in `COUNT_BITS` bits each."""
 
 
 class Knowledge(NamedTuple):
     """The transmissions, received parcels and own faults that a process knows of."""
 
-    owner: Array
-    newest: Array  # (n): newest transmission of each process, 0 for none
-    received: Array  # the parcels received or known to be lost, as a list in the table `received`
-    faults: Array  # its crashes and restarts, and the duplicates and losses among its parcels
-    hash: Array
-    table: Array
-    size: Array
+    owner: Int32s
+    newest: Int32s  # (n): newest transmission of each process, 0 for none
+    received: Int32s  # the parcels received or known to be lost, as a list in the table `received`
+    faults: Int64s  # its crashes and restarts, and the duplicates and losses among its parcels
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class Transmissions(NamedTuple):
     """Transmitting steps: a local step with the process's knowledge before it. Transmission 0 means none."""
 
-    before: Array  # the process's knowledge before it, including a packet received in the same step
-    step: Array
-    sender: Array
-    number: Array  # its position among those of its process, from 1
-    sent: Array  # how many messages its process has sent, up to here
-    is_send: Array
-    previous: Array  # the previous transmission of the same process
-    origin: Array  # the frontier of a node that takes the step
-    received: Array  # the transmission that it receives in the step, 0 for none
-    frontier: Array  # the frontier of `before`
-    first: Array  # its first parcel, 0 for none
-    told: Array  # linked list of the frontiers that know it
-    length: Array  # length of that list
-    hash: Array
-    table: Array
-    size: Array
+    before: Int32s  # the process's knowledge before it, including a packet received in the same step
+    step: Int32s  # in `LocalSteps`
+    sender: Int32s
+    number: Int32s  # its position among those of its process, from 1
+    sent: Int32s  # how many messages its process has sent, up to here
+    is_send: Int32s  # 1 if the step sends a message, else 0
+    previous: Int32s  # the previous transmission of the same process
+    origin: Int32s  # the frontier of a node that takes the step
+    received: Int32s  # the transmission that it receives in the step, 0 for none
+    frontier: Int32s  # the frontier of `before`
+    first: Int32s  # its first parcel, 0 for none
+    told: Int32s  # linked list of the frontiers that know it
+    length: Int32s  # length of that list
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class Nodes(NamedTuple):
@@ -61,25 +63,25 @@ class Nodes(NamedTuple):
     of one frontier.
     """
 
-    state: Array
-    knowledge: Array
-    frontier: Array
-    origin: Array
-    received: Array
-    rest: Array
-    hash: Array
-    table: Array
-    size: Array
+    state: Int32s  # in `LocalStates`
+    knowledge: Int32s
+    frontier: Int32s
+    origin: Int32s
+    received: Int32s
+    rest: Int32s
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class Parcels(NamedTuple):
     """Packets with their transmissions. The parcels of one transmission are consecutive; parcel 0 means none."""
 
-    packet: Array
-    transmission: Array
-    to: Array
-    rest_sent: Array  # the next of the same frontier and destination
-    size: Array
+    packet: Int32s
+    transmission: Int32s
+    to: Int32s
+    rest_sent: Int32s  # the next of the same frontier and destination
+    size: Int64s
 
 
 class TransmissionTables(NamedTuple):
@@ -87,17 +89,17 @@ class TransmissionTables(NamedTuple):
 
     knowledge: Knowledge
     events: Transmissions
-    parts: Nodes
+    nodes: Nodes
     parcels: Parcels
     received: HeldLists  # the lists to which `Knowledge.received` points; their items are parcels
     frontiers: Frontiers
     cells: Cells
-    endless: Array  # flag: a process repeats a transmitting step in one run, more than `most_repeats` times
-    passes_on: Array  # flag: a send transmits nothing to one of its destinations, so the message must be relayed
-    has_others: Array  # flag: a step other than a send transmits a packet
+    endless: Int64s  # flag: a process repeats a transmitting step in one run, more than `most_repeats` times
+    passes_on: Int64s  # flag: a send transmits nothing to one of its destinations, so the message must be relayed
+    has_others: Int64s  # flag: a step other than a send transmits a packet
     channel: int  # the channel rule, as in `SystemConfig`
     most_faults: int  # the faults allowed in a run, as a sum of DUPLICATE, LOSS, CRASH and RESTART
-    most_repeats: int
+    most_repeats: int  # how often faults alone can make a process repeat a step: once for each duplicate or restart
 
 
 def new_transmission_tables(system: SystemConfig) -> TransmissionTables:

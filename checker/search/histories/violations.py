@@ -6,7 +6,7 @@ model has internal events or a sender takes its own copy within the send. With a
 of sends. A packet *waits* if the model cannot receive it yet. `explicit.tables` describes the arrays.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -14,16 +14,25 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Int64s, Word
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.abstraction_levels import FULL
 from ..explicit.causal_pasts import is_subset
 from ..explicit.local_checks import NEEDLESS_DELAY
 from ..explicit.local_steps import WAITS_NEEDLESSLY
-from ..explicit.tables import Array
+from ..explicit.tables import (
+    LocalStates,
+    Packets,
+    Pasts,
+    Sends,
+    SpaceTables,
+)
+from .tables import LocalEntries
 
 PROPERTY_BITS = 31
+"""The flags of a step are the bits of a non-negative int32."""
 MAX_CANDIDATES = 64
-"""The number of violating steps stored for each property bit."""
+"""The number of violating steps stored for each property bit. With light pasts the cheapest may be in no run."""
 
 SEND_STEP = -1
 INTERNAL_STEP = -2
@@ -33,12 +42,12 @@ INTERNAL_STEP = -2
 class ViolationLog(NamedTuple):
     """For each property bit, the cheapest violating steps: `confirmation` looks for real runs that take them."""
 
-    met: Array  # number of violating steps found
-    kept: Array  # number of them stored in the arrays below, cheapest first
-    cost: Array  # (MAX_CANDIDATES)
-    local: Array  # the local state before the step
-    packet: Array  # the packet received, SEND_STEP or INTERNAL_STEP
-    after: Array  # the local state after the step; -1 if the packet waits
+    met: Int64s  # number of violating steps found
+    kept: Int64s  # number of them stored in the arrays below, cheapest first
+    cost: Int32s  # (MAX_CANDIDATES), like the arrays below
+    local: Int32s  # the local state before the step
+    packet: Int32s  # the packet received, SEND_STEP or INTERNAL_STEP
+    after: Int32s  # the local state after the step; -1 if the packet waits
 
 
 def new_violation_log() -> ViolationLog:
@@ -48,7 +57,7 @@ def new_violation_log() -> ViolationLog:
 
 
 @kernel
-def popcount(word):
+def popcount(word: Word) -> int:
     """Count the set bits of a word."""
     count = 0
     while word != np.uint64(0):
@@ -58,7 +67,7 @@ def popcount(word):
 
 
 @kernel
-def count_deliveries(pasts, past):
+def count_deliveries(pasts: Pasts, past: int) -> int:
     """Count the messages delivered at the owner of a past."""
     count = 0
     for word in range(pasts.own.shape[1]):
@@ -67,7 +76,7 @@ def count_deliveries(pasts, past):
 
 
 @kernel
-def newest_known_send(pasts, sends, packets, past, packet, process):
+def newest_known_send(pasts: Pasts, sends: Sends, packets: Packets, past: int, packet: int, process: int) -> int:
     """Return the newest send of a process that a past or a packet (0 for none) knows."""
     mine = pasts.newest[past, process]
     if packet <= 0:
@@ -78,14 +87,15 @@ def newest_known_send(pasts, sends, packets, past, packet, process):
 
 
 @kernel
-def count_past_events(pasts, sends, packets, past, packet):
+def count_past_events(space: SpaceTables, past: int, packet: int) -> int:
     """Count the sends, and with full pasts the deliveries, in a past and that of a packet (0 for none)."""
+    pasts, sends = space.pasts, space.sends
     owner = pasts.owner[past]
     total = 0
     for process in range(pasts.newest.shape[1]):
-        newest = newest_known_send(pasts, sends, packets, past, packet, process)
+        newest = newest_known_send(pasts, sends, space.packets, past, packet, process)
         total += sends.number[newest]
-        if sends.weight[0] == FULL:
+        if sends.level[0] == FULL:
             if process == owner:
                 total += count_deliveries(pasts, past)
             elif newest > 0:
@@ -94,7 +104,7 @@ def count_past_events(pasts, sends, packets, past, packet):
 
 
 @kernel
-def record_violation(log, bits, cost, local, packet, after):
+def record_violation(log: ViolationLog, bits: int, cost: int, local: int, packet: int, after: int) -> None:
     """Record a violating step for each property in `bits`, if it is among the cheapest."""
     for bit in range(PROPERTY_BITS):
         if (bits >> bit) & 1 == 0:
@@ -107,7 +117,7 @@ def record_violation(log, bits, cost, local, packet, after):
             rank = MAX_CANDIDATES - 1
         else:
             log.kept[bit] += 1
-        while rank > 0 and log.cost[bit, rank - 1] > cost:
+        while rank > 0 and log.cost[bit, rank - 1] > cost:  # insertion sort; of equal costs the earlier stays first
             log.cost[bit, rank] = log.cost[bit, rank - 1]
             log.local[bit, rank] = log.local[bit, rank - 1]
             log.packet[bit, rank] = log.packet[bit, rank - 1]
@@ -120,89 +130,85 @@ def record_violation(log, bits, cost, local, packet, after):
 
 
 @kernel
-def record_initial(log, locals, processes):
+def record_initial(log: ViolationLog, locals: LocalStates, processes: int) -> None:
     """Record the violations in the initial local states."""
     for local in range(processes):
         record_violation(log, locals.flags[local], 0, local, INTERNAL_STEP, local)
 
 
 @inlined
-def record_steps(step, local, packet, known_packet, first_new, entries, log, steps, pasts, sends, packets, locals):
+def record_steps(
+    space: SpaceTables, entries: LocalEntries, log: ViolationLog, first_new: int, local: int, packet: int, step: int
+) -> None:
     """Record the violations of a step and its alternatives, and the origin of local states from `first_new` on.
 
-    `known_packet` is the received packet, or 0.
+    The step starts in `local`. `packet` is the packet that it receives, SEND_STEP or INTERNAL_STEP.
     """
+    steps, locals = space.steps, space.locals
+    received = max(packet, 0)
     while step >= 0:
         after = steps.next[step]
         if after >= first_new:
             if entries.origin[after] == 0:
                 entries.origin[after] = entries.frontier[local]
-                entries.received[after] = packets.event[known_packet]
+                entries.received[after] = space.packets.event[received]
             locals.reached[after] = 1
         if steps.flags[step] != 0:
-            if known_packet > 0:
-                cost = count_past_events(pasts, sends, packets, locals.past[local], known_packet)
-                if sends.weight[0] == FULL:
-                    cost += 1
+            if received > 0:
+                cost = count_past_events(space, locals.past[local], received)
+                if space.sends.level[0] == FULL:
+                    cost += 1  # the delivery itself
             else:
-                cost = count_past_events(pasts, sends, packets, locals.past[after], 0)
+                cost = count_past_events(space, locals.past[after], 0)
             record_violation(log, steps.flags[step], cost, local, packet, after)
         step = steps.alternative[step]
 
 
 @kernel
-def record_receives(pairs, results, first_new, entries, log, steps, pasts, sends, packets, locals):
+def record_receives(
+    space: SpaceTables, entries: LocalEntries, log: ViolationLog, first_new: int, pairs: Int32s, results: Int64s
+) -> None:
     """Record the receipts of pairs. `results` has each pair's first step, WAITS or WAITS_NEEDLESSLY."""
     for index in range(len(results)):
         local, packet = pairs[index, 0], pairs[index, 1]
         step = results[index]
         if step == WAITS_NEEDLESSLY:
-            cost = count_past_events(pasts, sends, packets, locals.past[local], packet)
+            cost = count_past_events(space, space.locals.past[local], packet)
             record_violation(log, NEEDLESS_DELAY, cost, local, packet, -1)
-        record_steps(step, local, packet, packet, first_new, entries, log, steps, pasts, sends, packets, locals)
+        record_steps(space, entries, log, first_new, local, packet, step)
 
 
 @kernel
-def record_sends(
-    wanted, width, send_steps, first_new, entries, log, steps, pasts, sends, packets, local_packets, locals
-):
-    """Record the send steps of local states, and mark the packets that they transmit as reached."""
+def record_sends(space: SpaceTables, entries: LocalEntries, log: ViolationLog, first_new: int, wanted: Int32s) -> None:
+    """Record the send steps of the local states `wanted`, and mark the packets that they transmit as reached."""
+    steps = space.steps
     for local in wanted:
-        for choice in range(width):
-            step = send_steps.items[locals.sends[local] + choice]
-            record_steps(step, local, SEND_STEP, 0, first_new, entries, log, steps, pasts, sends, packets, locals)
+        for choice in range(space.system.width):
+            step = space.send_steps.items[space.locals.sends[local] + choice]
+            record_steps(space, entries, log, first_new, local, SEND_STEP, step)
             while step >= 0:
                 for item in range(steps.first[step], steps.first[step] + steps.length[step]):
-                    packets.reached[local_packets.items[item]] = 1
+                    space.packets.reached[space.local_packets.items[item]] = 1
                 step = steps.alternative[step]
 
 
 @kernel
-def record_internals(wanted, first_new, entries, log, steps, pasts, sends, packets, locals):
-    """Record the internal steps of local states."""
+def record_internals(
+    space: SpaceTables, entries: LocalEntries, log: ViolationLog, first_new: int, wanted: Int32s
+) -> None:
+    """Record the internal steps of the local states `wanted`."""
     for local in wanted:
-        record_steps(
-            locals.internal[local],
-            local,
-            INTERNAL_STEP,
-            0,
-            first_new,
-            entries,
-            log,
-            steps,
-            pasts,
-            sends,
-            packets,
-            locals,
-        )
+        record_steps(space, entries, log, first_new, local, INTERNAL_STEP, space.locals.internal[local])
 
 
 @kernel
-def any_unjustified_wait(pairs, results, pasts, sends, packets, locals):
+def any_unjustified_wait(space: SpaceTables, pairs: Int32s, results: Int64s) -> bool:
     """Return whether a packet waits although its receiver has delivered all its causal predecessors."""
+    pasts = space.pasts
     for index in range(len(results)):
         if results[index] < 0:
-            past, before = locals.past[pairs[index, 0]], sends.past[packets.event[pairs[index, 1]]]
+            local, packet = pairs[index, 0], pairs[index, 1]
+            past, before = space.locals.past[local], space.sends.past[space.packets.event[packet]]
             if is_subset(pasts.known[before, pasts.owner[past]], pasts.own[past]):
                 return True
     return False
