@@ -27,21 +27,31 @@ from precede.checker.core.semantics.system import ImpossibleStep
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.core.vacuity import REQUIRED_EVENTS
 from precede.checker.render.report import arrange_report, describe_bounds, format_table, unchecked_order_suffix
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, UsageError
+from precede.checker.support.errors import UsageError
 from precede.checker.support.formats.proofs import BOUNDED
 from precede.checker.support.progress import counted
 from precede.checker.support.stop_reason import Stopped, StopReason
+from precede.checker.support.verdicts import (
+    CheckedVerdict,
+    Verdict,
+    combine_verdicts,
+    require_evidence,
+    verdict_exit_code,
+    violation_exit_code,
+)
 from precede.proofs import bounded
 from precede.proofs.bounded import ALGORITHMS, PROPERTIES, Algorithm, Finding, FoundStep
+from precede.proofs.bounded.search import ORDERED_PAIRS
 from precede.proofs.framework.solver import DeadlineExceeded
 
 CHANNELS = ("unordered", "fifo", "fifo-delivery")
 DESTS = ("unicast", "multicast", "broadcast")
 REASONS: dict[object, StopReason] = {KeyboardInterrupt: StopReason.INTERRUPT, DeadlineExceeded: StopReason.TIME_LIMIT}
 """The stop reason for each type of exception that ends the search."""
+REQUIRED_EVENTS = {"CausalOrder": ("deliveries", ORDERED_PAIRS)}
+"""The kinds of event that some run must have for a property to hold. The other properties need only sends."""
 
 
 @dataclass(frozen=True)
@@ -56,36 +66,46 @@ class BoundedResult:
     stopped: str | None
     seconds: float
 
-    def verdict_on(self, finding: Finding) -> str:
-        """Return violated, holds or incomplete (the search was stopped, or the property holds vacuously)."""
+    def _missing_event(self, finding: Finding) -> str | None:
+        """Return a kind of event that the property needs and that no run has, if there is one."""
+        required = REQUIRED_EVENTS.get(finding.name, ("sends",))
+        return next((kind for kind in required if kind not in finding.happens), None)
+
+    def count_evaluated(self, finding: Finding) -> int:
+        """Return the number of runs that Z3 has shown in which the property could fail. It looks for only one."""
+        return 1 if finding.is_violated or self._missing_event(finding) is None else 0
+
+    def _decide(self, finding: Finding) -> CheckedVerdict:
         if finding.is_violated:
-            return "violated"
-        return "holds" if finding.steps >= self.steps and not self.nothing_judged(finding) else "incomplete"
+            return CheckedVerdict(Verdict.VIOLATED)
+        if finding.steps < self.steps:
+            return CheckedVerdict(Verdict.INCOMPLETE)
+        reason = f"there are no {self._missing_event(finding)} in runs of at most {counted(self.steps, 'step')}"
+        remedy = "give more --steps, and at least 2 --sends"
+        return require_evidence(Verdict.HOLDS, self.count_evaluated(finding), reason=reason, remedy=remedy)
+
+    def verdict_on(self, finding: Finding) -> Verdict:
+        """Return violated, holds or incomplete (the search was stopped, or the property holds vacuously)."""
+        return self._decide(finding).verdict
 
     def nothing_judged(self, finding: Finding) -> str | None:
         """Explain why a property holds only vacuously; None if it does not, or if the search was stopped."""
-        event_kind = REQUIRED_EVENTS[finding.name]
-        if finding.is_violated or finding.steps < self.steps or event_kind in finding.happens:
-            return None
-        return f"nothing was checked: there are no {event_kind} in runs of at most {counted(self.steps, 'step')}"
+        return self._decide(finding).note or None
 
     @property
-    def verdict(self) -> str:
+    def verdict(self) -> Verdict:
         """The overall verdict: violated takes precedence over incomplete, and incomplete over holds."""
-        verdicts = {self.verdict_on(finding) for finding in self.findings}
-        return next(v for v in ("violated", "incomplete", "holds") if v in verdicts)
+        return combine_verdicts(map(self.verdict_on, self.findings))
 
     @property
     def complete(self) -> bool:
         """Whether every property was decided."""
-        return all(self.verdict_on(finding) != "incomplete" for finding in self.findings)
+        return all(self.verdict_on(finding) != Verdict.INCOMPLETE for finding in self.findings)
 
     @property
     def exit_code(self) -> int:
         """The exit code, with the same meaning as for `precede check`."""
-        if self.verdict == "violated":
-            return VIOLATED if self.witnesses.keys() - {"Delivery"} else STUCK
-        return HOLDS if self.verdict == "holds" else INCOMPLETE
+        return verdict_exit_code(self.verdict, map(violation_exit_code, self.witnesses))
 
     @property
     def shortest(self) -> str | None:
@@ -98,7 +118,8 @@ class BoundedResult:
             found.name: {
                 "verdict": self.verdict_on(found),
                 "trace_length": found.steps if found.is_violated else None,
-                "holds_up_to": found.steps - found.is_violated,
+                "holds_up_to": found.safe_steps,
+                "evaluated": self.count_evaluated(found),
                 "note": self.nothing_judged(found),
                 "explanation": self.witnesses[found.name].explanation if found.is_violated else None,
                 "seconds": round(found.seconds, 3),
@@ -228,7 +249,7 @@ def format_result(result: BoundedResult) -> list[str | Text]:
     rows = [["property", "verdict", "shortest counterexample", "none up to", "seconds"]]
     for found in result.findings:
         length = f"{found.steps} steps" if found.is_violated else ""
-        safe_depth = f"{found.steps - found.is_violated} steps"
+        safe_depth = f"{found.safe_steps} steps"
         rows.append([found.name, result.verdict_on(found), length, safe_depth, f"{found.seconds:.2f}"])
     return [
         f"{loaded.name}: {result.calls.model.title}{readings_suffix(loaded.readings, loaded.model)}",
@@ -243,13 +264,13 @@ def format_result(result: BoundedResult) -> list[str | Text]:
 def format_verdict(result: BoundedResult) -> str:
     """Format the verdict and its bound as one sentence."""
     runs = f"runs of at most {result.steps} steps of {describe_bounds(result.bounds)}"
-    if result.verdict == "violated":
+    if result.verdict == Verdict.VIOLATED:
         early = f"; the search ended early: {result.stopped}" if result.stopped else ""
         return f"violated: {', '.join(result.witnesses)}; in {runs}{early}"
-    if result.verdict == "incomplete":
+    if result.verdict == Verdict.INCOMPLETE:
         vacuous = next(filter(None, map(result.nothing_judged, result.findings)), None)
         if vacuous and not result.stopped:
-            return f"incomplete: {vacuous}; {describe_bounds(result.bounds)}"
+            return f"incomplete: {vacuous}; in {runs}"
         return f"incomplete: {result.stopped} stopped the search; no violation found so far in {runs}"
     unchecked = unchecked_order_suffix(found.name for found in result.findings)
     return f"holds within the bound: for all {runs}; nothing is said of longer runs{unchecked}"

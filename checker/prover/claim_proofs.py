@@ -15,6 +15,7 @@ from precede.checker.core.trace import write_trace
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, UsageError
 from precede.checker.support.formats import PROOFS
+from precede.checker.support.verdicts import Verdict, require_evidence
 from precede.proofs import catalog
 from precede.proofs.catalog import NOT_MECHANISED, by_id
 from precede.proofs.framework.pasts import Pasts, some_pasts
@@ -58,7 +59,7 @@ class ClaimProofs:
         try:
             for claim in self._claims:
                 self._proofs.append(self._prover.prove(claim))
-                if self._proofs[-1].verdict == "refuted":
+                if self._proofs[-1].verdict == Verdict.REFUTED:
                     file = _write_counterexample(claim, folder, parse) if folder else find_stored_trace(claim.id)
                     if file is not None:
                         self._counterexamples[claim.id] = file
@@ -72,7 +73,8 @@ class ClaimProofs:
     @property
     def exit_code(self) -> int:
         """3 if a claim is open or Ctrl-C ended the work, else 0."""
-        return INCOMPLETE if self._interrupted or any(proof.verdict == "open" for proof in self._proofs) else HOLDS
+        is_open = any(proof.verdict == Verdict.OPEN for proof in self._proofs)
+        return INCOMPLETE if self._interrupted or is_open else HOLDS
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the table of verdicts, the outline of each named proof, and the notes."""
@@ -92,12 +94,18 @@ class ClaimProofs:
         assumed: dict[str, list[str]] = {}
         for proof in self._proofs:
             claim = proof.theorem
-            if proof.verdict == "refuted":
+            if proof.verdict == Verdict.REFUTED:
                 yield f"{claim.id} is false: {claim.statement}"
                 if claim.repaired:
                     yield f"  proved instead: {claim.repaired}"
                 if claim.id in self._counterexamples:
                     yield f"  the run: precede trace show {self._counterexamples[claim.id]}"
+            # `proofs` cannot import the shared rule, so it leaves such a claim open by itself. This says why.
+            evidence = require_evidence(
+                Verdict.PROVED, proof.evaluated, reason="it has no verification conditions", remedy="state some"
+            )
+            if evidence.note:
+                yield f"{claim.id} is open: {evidence.note}"
             for name in proof.unproved[:3]:
                 yield f"{claim.id} is open: {name}"
             for text in (*claim.assumptions, *(f"on paper: {NOT_MECHANISED[name]}" for name in claim.on_paper)):
@@ -119,6 +127,7 @@ class ClaimProofs:
                 "assumptions": list(proof.theorem.assumptions),
                 "on_paper": list(proof.theorem.on_paper),
                 "conditions": proof.conditions,
+                "evaluated": proof.evaluated,
                 "unproved": list(proof.unproved),
                 "witness": files.get(proof.theorem.id),
                 "seconds": round(proof.seconds, 3),
@@ -149,12 +158,13 @@ def describe_claim(claim: Theorem, with_formulas: bool = False) -> Iterator[str]
         refuted = [(c.name, c.goal) for c in claim.refutation.conditions()]
         sections.append(("conditions to refute", claim.refutation.conditions, refuted))
     sections.append(("conditions to prove", claim.conditions, [(c.name, c.goal) for c in claim.conditions(ALL_STEPS)]))
-    past_facts = dict(some_pasts().facts())
+    hidden = {} if with_formulas else dict(some_pasts().facts())
     for system in claim.rests_on:
         facts = system.invariant(system.state)
-        own = [(name, formula) for name, formula in facts if with_formulas or name not in past_facts]
-        rest = [(f"and {len(facts) - len(own)} facts about all causal pasts ({_format_location(Pasts.facts)})", None)]
-        sections.append((f"the invariant {system.name}", system.invariant, own + rest * (len(own) < len(facts))))
+        own: list[tuple[str, Any]] = [(name, formula) for name, formula in facts if name not in hidden]
+        if omitted := len(facts) - len(own):
+            own.append((f"and {omitted} facts about all causal pasts ({_format_location(Pasts.facts)})", None))
+        sections.append((f"the invariant {system.name}", system.invariant, own))
     for title, function, formulas in sections:
         if formulas:
             yield f"  {title} ({_format_location(function)})"

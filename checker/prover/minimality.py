@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import permutations
-from typing import Any
+from typing import Any, NamedTuple
 
 from rich.text import Text
 
@@ -31,10 +31,11 @@ from precede.checker.core.properties import UserProperty
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.search.dispatch import model_check
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from precede.checker.support.errors import UsageError
 from precede.checker.support.formats.proofs import MINIMAL
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
+from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
 from precede.models import Fact, Packet, State
 from precede.proofs.minimality.minimal_cut import Cut, Move, SentMessage
 
@@ -64,21 +65,35 @@ def is_causally_ordered(cut: Cut) -> bool:
     return all((before, d) in cut.delivered for before, d in earlier if d in cut.sent[before].dests)
 
 
-def canonicalise(cut: Cut) -> tuple[Any, Permutation]:
+class PastKey(NamedTuple):
+    """A `Cut` as sorted tuples, which can be compared. Each of `sent` has a message's copies, the messages in its
+    past, and the deliveries in its past. `copy` has one item for a copy, and none for a state."""
+
+    sent: tuple[tuple[tuple[Fact, ...], ...], ...]
+    delivered: tuple[Fact, ...]
+    at: int
+    copy: tuple[Fact, ...]
+
+
+def canonicalise(cut: Cut) -> tuple[PastKey, Permutation]:
     """Return a key that is equal for pasts that differ only by a permutation, and the permutation that gives it."""
     return min((_permute_cut(cut, permutation), permutation) for permutation in permutations(cut.process_ids))
 
 
-def _permute_cut(cut: Cut, permutation: Permutation) -> Any:
-    """Return the past with its processes renumbered, as sorted tuples that can be compared."""
+def _permute_cut(cut: Cut, permutation: Permutation) -> PastKey:
+    """Return the past with its processes renumbered."""
 
-    def copies(some: Iterable[Fact]) -> tuple[Fact, ...]:
+    def permute(some: Iterable[Fact]) -> tuple[Fact, ...]:
         return tuple(sorted(permute_fact(copy, permutation) for copy in some))
 
-    sent = sorted(
-        (copies((m, d) for d in s.dests), copies((b, m[0]) for b in s.known), copies(s.delivered)) for m, s in cut.sends
-    )
-    return tuple(sent), copies(cut.delivered), permutation[cut.at - 1], copies([cut.copy] if cut.copy else [])
+    sent = []
+    for message, sending in cut.sends:
+        sender, _ = message
+        copies = permute((message, d) for d in sending.dests)
+        known = permute((earlier, sender) for earlier in sending.known)
+        sent.append((copies, known, permute(sending.delivered)))
+    own_copy = permute([cut.copy] if cut.copy else [])
+    return PastKey(tuple(sorted(sent)), permute(cut.delivered), permutation[cut.at - 1], own_copy)
 
 
 def permute_fact(fact: Fact, permutation: Permutation) -> Fact:
@@ -97,12 +112,13 @@ def describe_holder(cut: Cut) -> str:
     past = "; ".join(sent) or "nothing"
     if cut.copy is None:
         return f"process {cut.at}, in whose past are {past},"
-    return f"the copy of {format_message_id(cut.copy[0])} to {cut.copy[1]}, with {past},"
+    message, destination = cut.copy
+    return f"the copy of {format_message_id(message)} to {destination}, with {past},"
 
 
 def describe_continuation(cut: Cut, moves: Iterable[Move]) -> str:
     """Describe in words the steps that extend a past to a violation of causal order."""
-    sends_by = Counter(message[0] for message in cut.sent)
+    sends_by = Counter(sender for sender, _ in cut.sent)
     steps = []
     for move in moves:
         if move.taken is None:
@@ -196,20 +212,31 @@ class MinimalityResult:
     """The number of queries to Z3."""
     stopped: str | None = None
     seconds: float = 0.0
+    evaluated: int = 0
+    """The number of examined states and copies with a message in their past. The others can lack no fact."""
     trace = None
 
     @property
-    def verdict(self) -> str:
+    def verdict(self) -> Verdict:
         """`violated` if the model's facts differ from the smallest set or the theorem is false; else `holds` or
         `incomplete`."""
         if any(self.wrong_holders.values()) or self.not_unique or self.not_required:
-            return "violated"
-        return "incomplete" if self.stopped else "holds"
+            return Verdict.VIOLATED
+        return Verdict.INCOMPLETE if self.why_incomplete else Verdict.HOLDS
+
+    @property
+    def why_incomplete(self) -> str | None:
+        """What stopped the work, or else why it has no evidence; None if it has examined all, and something."""
+        evidence = require_evidence(
+            Verdict.HOLDS, self.evaluated, reason="no examined state or copy has a message in its past",
+            remedy="look at why `send` returns no step",
+        )  # fmt: skip
+        return self.stopped or evidence.note or None
 
     @property
     def exit_code(self) -> int:
         """The exit code, with the same meaning as for `precede check`."""
-        return {"violated": VIOLATED, "incomplete": INCOMPLETE, "holds": HOLDS}[self.verdict]
+        return verdict_exit_code(self.verdict)
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the model, the verdict, the table of facts and further statistics."""
@@ -226,12 +253,12 @@ class MinimalityResult:
 
     def _describe_verdict(self) -> str:
         runs = f"runs of {describe_bounds(self.bounds)}, continued with at most {self.more} more"
-        if self.verdict == "violated":
+        if self.verdict == Verdict.VIOLATED:
             ways = [what for what in (MISSING, REDUNDANT) if self.wrong_holders[what]]
             what = f"facts are {' and '.join(ways)}" if ways else "the smallest sets are not those that are required"
             return f"violated: {what}; in {runs}"
-        if self.verdict == "incomplete":
-            return f"incomplete: {self.stopped}; nothing missing or redundant so far, in {runs}"
+        if self.verdict == Verdict.INCOMPLETE:
+            return f"incomplete: {self.why_incomplete}; nothing missing or redundant so far, in {runs}"
         holds = "the facts are the smallest set that is enough, and the only one"
         return f"holds within the bound: {holds}; for all {runs}"
 
@@ -259,8 +286,9 @@ class MinimalityResult:
             settings={key: str(value) for key, value in self.calls.loaded.settings.items()},
             bounds=self.bounds.as_json(),
             more_sends=self.more,
-            complete=self.stopped is None,
-            stopped=self.stopped,
+            complete=self.why_incomplete is None,
+            stopped=self.why_incomplete,
+            evaluated=self.evaluated,
             verdict=self.verdict,
             exit_code=self.exit_code,
             pasts=self.pasts,
@@ -379,13 +407,14 @@ def require_facts(calls: ModelCalls) -> None:
                          "causal order, are looked at")  # fmt: skip
 
 
-def group_by_past(found: Iterable[HolderFacts]) -> dict[Any, Group]:
+def group_by_past(found: Iterable[HolderFacts]) -> dict[PastKey, Group]:
     """Group the holders by their canonical pasts, smallest past first."""
-    groups: dict[Any, Group] = {}
+    groups: dict[PastKey, Group] = {}
     for holder in found:
         past, permutation = canonicalise(holder.cut)
         groups.setdefault(past, []).append((holder, permutation))
-    return dict(sorted(groups.items(), key=lambda item: (len(item[0][0]), len(item[0][1]), item[0])))
+    smallest_first = sorted(groups, key=lambda past: (len(past.sent), len(past.delivered), past))
+    return {past: groups[past] for past in smallest_first}
 
 
 def _check_pasts(
@@ -426,16 +455,21 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
     result.decided[first.kind] += holders
     result.sizes[len(optimum.facts)] += holders
     result.needed[first.kind] += holders * len(optimum.facts)
-    result.not_unique += holders * (not optimum.is_unique)
+    if first.cut.sends:
+        result.evaluated += holders
+    if not optimum.is_unique:
+        result.not_unique += holders
     for dropped in optimum.dropped:  # one for each needed fact: what goes wrong if it is dropped
         result.lengths[len(dropped.continuation)] += holders
-        result.indistinguishable[first.kind] += holders * dropped.indistinguishable
+        if dropped.indistinguishable:
+            result.indistinguishable[first.kind] += holders
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
     for holder, permutation in group:
         expected = frozenset(fact for fact in holder.cut.candidate_facts if permute_fact(fact, permutation) in smallest)
-        result.not_required += expected != holder.cut.required
+        if expected != holder.cut.required:
+            result.not_required += 1
         for what, facts in ((MISSING, expected - holder.facts), (REDUNDANT, holder.facts - expected)):
-            result.wrong_holders[what] += bool(facts)
+            result.wrong_holders[what] += 1 if facts else 0
             if facts and what not in result.wrong:
                 with suppress(Undecided):  # still counted; another example may be shown
                     result.wrong[what] = _confirm_wrong_fact(result, holder, what, min(facts), deadline)

@@ -8,7 +8,7 @@ copy is a message on its way to one destination.
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterator
 
 from .booleans import Bit, Bits, and_not, both, conj, disj, either, implies, neg, select_case
 from .unrolling import Copy, SymbolicStep, Unrolling
@@ -36,13 +36,19 @@ class History:
             return self._predecessors[slot].get(other, False)
         return self.before_send[slot].get(("sent", other), False)
 
+    def _predecessors_of(self, copy: Copy) -> Iterator[tuple[Copy, Bit]]:
+        """Yield each older copy to the same process, and whether it exists and must precede `copy`."""
+        for older in self.runs.copies:
+            if older.to == copy.to and older.slot < copy.slot and not older.is_signal:
+                yield older, both(self.must_precede(copy.slot, older.slot), older.exists)
+
     def is_due(self, copy: Copy) -> Bit:
         """Return whether all messages that must precede the copy are delivered at its destination."""
-        return conj(
-            implies(both(self.must_precede(copy.slot, older.slot), older.exists), older.received)
-            for older in self.runs.copies
-            if older.to == copy.to and older.slot < copy.slot and not older.is_signal
-        )
+        return conj(implies(precedes, older.received) for older, precedes in self._predecessors_of(copy))
+
+    def has_predecessor(self, copy: Copy) -> Bit:
+        """Return whether the packet is a copy that exists, and some message to its destination must precede it."""
+        return not copy.is_signal and both(copy.exists, disj(precedes for _, precedes in self._predecessors_of(copy)))
 
     def record_step(self, step: SymbolicStep) -> None:
         """Add to the acting process's past the step's own event and, on a receipt, the past of the message's send."""

@@ -11,10 +11,13 @@ import z3
 
 from ..framework.solver import DeadlineExceeded, Undecided, defer_signals, has_model
 from .algorithm import Algorithm
-from .booleans import disj, neg
+from .booleans import Bit, both, disj, neg
 from .history import History
 from .properties import PROPERTIES
 from .unrolling import Bounds, Unrolling
+
+ORDERED_PAIRS = "deliveries after the sends of two ordered messages to one process"
+"""The kind of event that can violate CausalOrder."""
 
 
 class FoundStep(NamedTuple):
@@ -33,7 +36,7 @@ class Finding:
     """The result for one property: a shortest counterexample of `steps` steps, or none within `steps` steps.
 
     `stopped` is the reason if the search ended early, and `seconds` the time spent on this property. `happens` lists
-    the kinds of event ("sends", "deliveries") that occur in some run.
+    the kinds of event that occur in some run: "sends", "deliveries" and, if CausalOrder was checked, `ORDERED_PAIRS`.
     """
 
     name: str
@@ -49,6 +52,11 @@ class Finding:
     def is_violated(self) -> bool:
         """Whether the search found a counterexample."""
         return self.run is not None
+
+    @property
+    def safe_steps(self) -> int:
+        """The length up to which no run violates the property."""
+        return self.steps - 1 if self.is_violated else self.steps
 
 
 def search(
@@ -79,12 +87,10 @@ def search(
         stopped, cause = f"a question that Z3 does not answer ({reason})", Undecided
     except KeyboardInterrupt:
         stopped, cause = "an interrupt", KeyboardInterrupt
-    not_violated = {
-        name: replace(last, stopped=stopped, stopped_by=cause) if last.steps < steps else last
-        for name, last in progress.pending.items()
-    }
-    happens = frozenset(progress.happens)
-    return tuple(replace({**progress.violated, **not_violated}[name], happens=happens) for name in names)
+    findings = dict(progress.violated)
+    for name, last in progress.pending.items():
+        findings[name] = replace(last, stopped=stopped, stopped_by=cause) if last.steps < steps else last
+    return tuple(replace(findings[name], happens=frozenset(progress.happens)) for name in names)
 
 
 class _Search:
@@ -98,6 +104,8 @@ class _Search:
         self.runs = Unrolling(algorithm, bounds, seed)
         self.history = History(self.runs)
         self.happens: set[str] = set()
+        # The same runs in a second solver, so that a query for evidence does not steer the first to other runs.
+        self._evidence = History(Unrolling(algorithm, bounds, seed))
 
     def deepen(self, steps: int, deadline: float | None, on_depth: Callable[[int, str], None]) -> None:
         """Unroll and check one step at a time, up to `steps`. Raises Undecided."""
@@ -105,6 +113,8 @@ class _Search:
         while self.pending.keys() & self.names and len(runs.steps) < steps:
             runs.extend(self.history.record_step)
             self._check_vacuity(deadline)
+            if "CausalOrder" in self.pending and ORDERED_PAIRS not in self.happens:
+                self._check_ordered_pairs(deadline)
             for name, last in list(self.pending.items()):
                 on_depth(len(runs.steps), name)
                 started = time.perf_counter()
@@ -116,16 +126,29 @@ class _Search:
 
     def _check_vacuity(self, deadline: float | None) -> None:
         """Record whether the last step can be a send or a delivery. Without those, properties are vacuous."""
-        last, solver = self.runs.steps[-1], self.runs.solver
+        last = self.runs.steps[-1]
         for kind, bit in (("sends", last.sends), ("deliveries", disj(last.receives.values()))):
-            if kind not in self.happens:
-                solver.push()
-                try:
-                    solver.add(bit)
-                    if has_model(solver, deadline):
-                        self.happens.add(kind)
-                finally:
-                    solver.pop()
+            if kind not in self.happens and _is_possible(self.runs, bit, deadline):
+                self.happens.add(kind)
+
+    def _check_ordered_pairs(self, deadline: float | None) -> None:
+        """Record whether the last step can be a delivery at a process that is sent two ordered messages."""
+        history, runs = self._evidence, self._evidence.runs
+        runs.extend(history.record_step)
+        last = runs.steps[-1]
+        has_pair = disj(both(last.at[copy.to], history.has_predecessor(copy)) for copy in runs.copies)
+        if _is_possible(runs, both(disj(last.receives.values()), has_pair), deadline):
+            self.happens.add(ORDERED_PAIRS)
+
+
+def _is_possible(runs: Unrolling, bit: Bit, deadline: float | None) -> bool:
+    """Return whether some run of the current depth satisfies the formula. Raises Undecided."""
+    runs.solver.push()
+    try:
+        runs.solver.add(bit)
+        return has_model(runs.solver, deadline)
+    finally:
+        runs.solver.pop()
 
 
 def find_violation(runs: Unrolling, history: History, name: str, deadline: float | None) -> tuple[FoundStep, ...]:

@@ -28,6 +28,8 @@ class Proof:
     conditions: int
     unproved: tuple[str, ...]
     seconds: float
+    evaluated: int = 0
+    """The conditions that bear on the verdict: those to refute if the theorem has a refutation, else all."""
 
 
 @dataclass
@@ -61,7 +63,7 @@ class Prover:
         to_decide = to_refute if claim.refutation else conditions
         verdict = "open" if unproved or not to_decide else expected
         count = len(conditions) + len(to_refute)
-        return Proof(claim, verdict, count, tuple(unproved), time.perf_counter() - started)
+        return Proof(claim, verdict, count, tuple(unproved), time.perf_counter() - started, len(to_decide))
 
     def _conditions(self, induction: Induction[Any]) -> list[Condition]:
         """Return the conditions of an induction, building them only once."""

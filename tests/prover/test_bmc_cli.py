@@ -72,4 +72,14 @@ def test_a_vacuously_true_property_is_incomplete(capsys):
         "CausalOrder": "incomplete",
         "NoNeedlessDelay": "holds",
     }
-    assert properties["CausalOrder"]["note"] == "nothing was checked: there are no deliveries in runs of at most 1 step"
+    note = properties["CausalOrder"]["note"]
+    assert note.startswith("nothing was checked: there are no deliveries in runs of at most 1 step; give more --steps")
+
+
+@pytest.mark.parametrize(("bound", "verdict", "evaluated"), [
+    ("--steps 2", "incomplete", 0), ("--steps 4 --sends 1", "incomplete", 0), ("--steps 3", "holds", 1),
+])  # fmt: skip
+def test_causal_order_needs_two_sends_and_a_delivery(capsys, bound, verdict, evaluated):
+    run(["bounded", "rst", *bound.split(), "--property", "CausalOrder", "--json", "-"])
+    found = json.loads(capsys.readouterr().out)["properties"]["CausalOrder"]
+    assert (found["verdict"], found["evaluated"]) == (verdict, evaluated)

@@ -69,5 +69,6 @@ class SmallGroupsOnly(GroupsAll):
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("model", [SkipsLate, RebuiltSkipsLate, SmallGroupsOnly])
+@pytest.mark.usefixtures("without_counterexample_search")
 def test_a_bug_that_only_large_runs_show_stays_open(model):
     assert prove(model, sends=2).result.verdicts["CausalOrder"] == "open"

@@ -66,5 +66,6 @@ def test_messages_are_numbered_as_events_only_if_the_model_cannot_notice():
 @pytest.mark.parametrize(("model", "verdict"), [
     (SES(ticks="b"), "proved"), (Stamps, "proved"), (Numbering, "proved"), (Wrapping, "open"),
 ])  # fmt: skip
+@pytest.mark.usefixtures("without_counterexample_search")
 def test_correct_event_clocks_are_proved_and_a_wrapping_one_is_not(model, verdict):
     assert prove(model).verdict == verdict

@@ -61,14 +61,14 @@ def run_long_on(model, effort=100, **options):
     ("b4_reversed_batch", "CausalOrder"), ("b5_stale_filter", "CausalOrder"), ("b8_mode_after_loop", "CausalOrder"),
 ])  # fmt: skip
 def test_bugs_beyond_the_small_bound_are_exposed(case, violated):
-    assert run_long_on(f"{CASES / case}.py:M").violation.item == violated
+    assert run_long_on(f"{CASES / case}.py:M", properties=[violated]).violation.item == violated
 
 
 @pytest.mark.parametrize(("case", "line"), [("a3_replace_namedtuple", 30), ("a5_reversed_set", 28)])
 def test_a_late_exception_is_an_error_of_the_model(case, line):
     """The model raises only in a long run. The error names its line, and Python's trace function is restored."""
     tracer = sys.gettrace()
-    with pytest.raises(ModelError, match=rf"receive raised TypeError.*{case}.py, line {line}\), in a long run of 7"):
+    with pytest.raises(ModelError, match=rf"receive raised TypeError.*{case}.py, line {line}\), in a long run of "):
         run_long_on(f"{CASES / case}.py:M")
     assert sys.gettrace() is tracer
 
@@ -135,8 +135,8 @@ class Unreached(BSS):
 
 @pytest.mark.parametrize(("model", "violated", "workload", "processes"), [
     (Crowded, "CausalOrder", "random traffic", 22), (Overflowing, "CausalOrder", "dialogue", 3),
-    (Lagging, "CausalOrder", "backlog", 3), (Stalling, "NoNeedlessDelay", "random traffic", 7),
-    (Repeating, "Integrity", "random traffic", 7), (Forgetful, "Minimality", "random traffic", 7),
+    (Lagging, "CausalOrder", "backlog", 3), (Stalling, "NoNeedlessDelay", "stream", 2),
+    (Repeating, "Integrity", "stream", 2), (Forgetful, "Minimality", "random traffic", 7),
 ])  # fmt: skip
 def test_the_runs_grow_with_the_constants_and_check_each_property(model, violated, workload, processes):
     """Each model above hides a bug behind a constant in its code, so the runs must grow large enough to exceed it."""
@@ -253,7 +253,8 @@ def test_a_theorem_states_its_runs_and_its_hypotheses():
     """The report of a proof lists the long runs that were made and the assumptions that were not proved."""
     found = prove("bss", sends=2, seeds=1, effort=10).result
     text, runs = "\n".join(map(str, found.lines())), found.as_json()["long_runs"]
-    assert [(run["processes"], run["messages"]) for run in runs["runs"]] == [(7, 150), (7, 319), (3, 600)]
+    sizes = [(run["processes"], run["messages"]) for run in runs["runs"]]
+    assert sizes == [(2, 300), (7, 150), (7, 319), (3, 600)]
     assert {f"long_runs.runs[].{key}" for key in runs["runs"][0]} <= formats.THEOREM.fields.keys()
     assert "backlog: 7 processes, 319 messages" in text and "lines that never ran: " in text
     assert "hypotheses (assumed, not proved)\n  for Delivery: a copy that stays ready" in text

@@ -125,7 +125,8 @@ def test_a_model_that_declares_no_facts_is_refused():
 def test_a_model_that_never_sends_is_incomplete(tmp_path):
     (tmp_path / "mute.py").write_text(MUTE)
     mute = check_minimality(calls(f"{tmp_path}/mute.py:Mute"), TWO_SENDS)
-    assert (mute.verdict, mute.exit_code) == ("incomplete", 3)
+    assert (mute.verdict, mute.exit_code, mute.evaluated) == ("incomplete", 3, 0)
+    assert replace(mute, stopped=None).verdict == "incomplete"  # also without the guard of the exploration
     assert mute.stopped.startswith("nothing was checked: no message was ever sent")
 
 

@@ -75,12 +75,19 @@ def test_a_violation_beyond_the_bound_is_found_in_the_random_runs(prove):
     pytest.param("Tired", "Delivery", "waits no longer", marks=sweep),
     pytest.param("Forgetful", "CausalOrder", "one copy of the message to each destination", marks=sweep),
 ])  # fmt: skip
-def test_a_bug_that_no_run_shows_leaves_the_theorem_open(prove, monkeypatch, model, name, reason):
+@pytest.mark.usefixtures("without_counterexample_search")
+def test_the_induction_fails_for_a_bug_that_no_short_run_shows(prove, model, name, reason):
     """Each model fails only in very large runs. The report must give `reason` for not proving the property `name`."""
-    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, "--dests=broadcast")
     assert (found["verdict"], found["exit_code"]) == ("open", 3) and reason in found["properties"][name]["reason"]
-    assert [lost["step"] for lost in found["lost"][:1]] == ["send"] * (model == "Byte")
+    assert [lost["step"] for lost in found["lost"][:1]] == (["send"] if model == "Byte" else [])
+
+
+@sweep
+@pytest.mark.parametrize(("model", "name"), [("Byte", "CausalOrder"), ("Fifty", "CausalOrder"), ("Tired", "Delivery")])
+def test_long_runs_refute_what_the_induction_leaves_open(prove, model, name):
+    found = prove(model, "--dests=broadcast", "--seeds=1")
+    assert (found["verdict"], found["properties"][name]["verdict"]) == ("violated", "violated")
 
 
 def test_nothing_is_proved_without_a_send_or_without_time(prove):
@@ -140,7 +147,7 @@ def test_a_hint_is_model_checked_first(prove):
 @sweep
 def test_a_property_that_is_true_of_short_runs_only_is_not_proved(prove):
     found = prove("Slices", f"--property={FILE}:moderate")["properties"]
-    assert [one["verdict"] for one in found.values()] == ["proved", "open"]
+    assert [one["verdict"] for one in found.values()] == ["proved", "violated"]
 
 
 @pytest.mark.parametrize("words", ["rst ks", "rst --formulas", "C-KS-T4 --effort=2", "rst --hint=Delivery", "rts"])

@@ -11,7 +11,6 @@ import pytest
 
 from precede import prove
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.network import sampling
 from precede.checker.prover.invariants.network.conditions import LOOP_TERMINATES, NONE_DELIVERABLE
 from precede.checker.prover.invariants.network.sampling import IteratingObserver, sample_protocol
@@ -124,10 +123,10 @@ def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, 
      "            turns += 1\n", SAFE, NONE_DELIVERABLE),
     ("Batches", "buffer - {p}", "buffer - {p} if p.to < 50 else frozenset()", [], "stay as they are"),
 ])  # fmt: skip
-def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, name, old, new, proved, named):
+@pytest.mark.usefixtures("without_counterexample_search")
+def test_the_induction_fails_for_a_bug_that_no_short_run_shows(tmp_path, name, old, new, proved, named):
     """Each mutant fails only in very large runs. `proved` lists what is still proved; the report must contain
     `named`."""
-    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 

@@ -7,7 +7,6 @@ interpretation of an ambiguous step of a paper. The verdict "open" means neither
 import pytest
 
 from precede import prove
-from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.network import axioms
 from precede.checker.prover.smt import terms
 from precede.checker.prover.symexec import item_order
@@ -52,10 +51,10 @@ def test_correct_protocols_are_proved_without_hints(words):
     ("Bypassing", [], "lost at send"),
     ("Mute", ["CausalOrder"], "lost at receive"), ("Dropping", ["CausalOrder", "Integrity"], "lost at receive"),
 ])  # fmt: skip
-def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
+@pytest.mark.usefixtures("without_counterexample_search")
+def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, named):
     """Each model fails only in very large runs. `proved` lists what is still proved; the report must contain
     `named`."""
-    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(getattr(protocols, model), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 

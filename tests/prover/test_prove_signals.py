@@ -149,9 +149,9 @@ class Wrapping(signals.Ledger):
     (Barren, [], "the function gives a result"), (Clinging, [], "at most one token"), (Forging, [], "lost at send"),
     (Wrapping, [], "lost at signal"), (Skipping, [], "lost at send"), (Hoarding, ["CausalOrder"], "lost at send"),
 ])  # fmt: skip
-def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
+@pytest.mark.usefixtures("without_counterexample_search")
+def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, proved, named):
     """`proved` lists the properties that are still proved, and the report must contain the text `named`."""
-    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 

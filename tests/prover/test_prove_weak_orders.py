@@ -155,8 +155,8 @@ def test_minimality_is_refused_under_semantic_order():
     (own.Forgetting, "on which it depends"), (own.Overtaking, "and for no others"), (own.Drowsy, "awaited"),
     (own.Clairvoyant, "an earlier event"), (own.Wrapping, "that its sender had delivered"),
 ])  # fmt: skip
-def test_a_bug_that_only_long_runs_show_leaves_the_theorem_open(model, reason, monkeypatch):
+@pytest.mark.usefixtures("without_counterexample_search")
+def test_the_induction_fails_for_a_bug_that_no_short_run_shows(model, reason):
     """`reason` is a part of the description of the verification condition that must fail."""
-    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, sends=2, property="CausalOrder" if model.semantic else "C-KS-L8").result
     assert (found.verdict, found.stopped) == ("open", None) and reason in next(iter(found.reasons.values()))

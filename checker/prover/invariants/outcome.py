@@ -7,6 +7,7 @@ and "outside the subset" means that the prover cannot translate the model's Pyth
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -21,8 +22,10 @@ from precede.checker.core.trace import Trace
 from precede.checker.render import report
 from precede.checker.render.report import CHANNEL_TEXT, describe_bounds, format_table, warning_lines
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
+from precede.checker.support.errors import VIOLATED
 from precede.checker.support.formats import THEOREM
+from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict, verdict_exit_code
 from ..long_runs import LongRuns
 from ..smtlib import Query
 from ..symexec.algorithm import CONTROL, STATE
@@ -38,6 +41,7 @@ HEADINGS = {
     SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
     SYSTEM: "in the whole system (q and e are processes, _ is some value; k and d differ unless they are compared)",
 }
+MAX_LOST_SHOWN = 3
 INTERNAL_ERROR = "this is a fault of precede: please report it"
 FINITE_PAST_LEMMA = "a causal past is finite"
 FAIR_RECEIPTS = "a copy that stays ready is received in the end (weak fairness)"
@@ -78,6 +82,13 @@ class Outcome:
     global_states: int = 0  # the same for global states
     seconds: float = 0.0
     sending: SendingReport | None = None  # senders that the model blocks
+    falsely_proved: list[str] = field(default_factory=list)  # proved by Z3, but violated in a long run
+    evaluated_within_bound: Counter[str] = field(default_factory=Counter)  # by property, in model checking
+
+    @property
+    def evaluated(self) -> Counter[str]:
+        """For each property, the instances that could have violated it: within the bound, and in the long runs."""
+        return self.evaluated_within_bound + (self.long_runs.evaluated if self.long_runs else Counter())
 
     @property
     def warnings(self) -> list[str]:
@@ -95,29 +106,33 @@ class Outcome:
         return max(1, self.question.bounds.sends - 1)
 
     @property
-    def verdict(self) -> str:
+    def verdict(self) -> Verdict:
         """`proved`, `violated`, `open` or `outside the subset`."""
-        if self.violated or self.outside:
-            return "violated" if self.violated else "outside the subset"
-        return "proved" if self.proved == self.names else "open"
+        if self.violated:
+            return Verdict.VIOLATED
+        if self.outside:
+            return Verdict.UNSUPPORTED
+        return Verdict.PROVED if self.proved == self.names else Verdict.OPEN
 
     @property
     def exit_code(self) -> int:
         """0 proved; 11, 12 or 13 violated, as for `precede check`; 3 open; 150 outside the subset."""
-        codes = {"proved": HOLDS, "violated": self.violation_code, "open": INCOMPLETE}
-        return codes.get(self.verdict, Unsupported.exit_code)
+        if self.verdict == Verdict.UNSUPPORTED:
+            return Unsupported.exit_code
+        return verdict_exit_code(self.verdict, [self.violation_code])
 
     @property
-    def verdicts(self) -> dict[str, str]:
+    def verdicts(self) -> dict[str, Verdict]:
         """The verdict on each property, and on a hint that is violated."""
-        found = {name: "proved" if name in self.proved else "open" for name in self.names}
-        return found | dict.fromkeys(self.violated, "violated")
+        found = {name: Verdict.PROVED if name in self.proved else Verdict.OPEN for name in self.names}
+        return found | dict.fromkeys(self.violated, Verdict.VIOLATED)
 
     @property
     def on_paper(self) -> list[str]:
         """Everything that Z3 does not check: the arguments that are not mechanised, and the hypotheses."""
         fair = FAIR_RECEIPTS if self.question.calls.model.direct else FAIR_STEPS
-        return [FINITE_PAST_LEMMA, *self.lemmas, *[fair] * ("Delivery" in self.proved)] if self.proved else []
+        fairness = [fair] if "Delivery" in self.proved else []
+        return [FINITE_PAST_LEMMA, *self.lemmas, *fairness] if self.proved else []
 
     @property
     def hypotheses(self) -> list[str]:
@@ -133,69 +148,91 @@ class Outcome:
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the report for the terminal."""
-        loaded, bounds = self.question.calls.loaded, self.question.bounds
+        loaded = self.question.calls.loaded
         details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
         details += [f"{name}={value}" for name, value in loaded.settings.items()]
         heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")
-        if self.violated and not (self.long_runs and self.long_runs.violation):
-            runs = describe_bounds(self.trace.bounds if self.trace else bounds)
+        if self.long_runs and self.long_runs.violation:
+            yield heading
+            yield from self._format_long_violation(self.long_runs)
+        elif self.violated:
+            runs = describe_bounds(self.trace.bounds if self.trace else self.question.bounds)
             verdict = Text(f"violated: {', '.join(self.violated)}; in a run of {runs}", report.STYLES["violated"])
             shown = counterexample_lines(self.trace) if self.trace else []
             yield from report.arrange_report(heading, [verdict, *warning_lines(self.warnings)], shown)
-            return
-        yield heading
-        scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
-        if self.long_runs and self.long_runs.violation:
-            run = self.long_runs.runs[-1]
-            yield f"violated: {self.violated[0]}; in a long run ({run.workload}) of {run}"
-            yield f"\n{self.explanation}"
-            yield "--trace FILE writes the run" if self.trace else "the run is too large for a trace"
+        else:
+            yield heading
+            yield from self._format_verdicts()
+            if self.proved:
+                yield from self._format_hypotheses()
+                yield from _format_conjuncts("the invariant", self.invariant, self.notes)
+                yield from self._format_trusted_base()
+                yield from self._format_long_runs()
+            if self.verdict != Verdict.PROVED and self.holds_within_bound:
+                yield from self._format_advice()
+
+    def _format_long_violation(self, long_runs: LongRuns) -> Iterator[str]:
+        run = long_runs.violating_run
+        yield f"violated: {', '.join(self.violated)}; in a long run ({run.workload}) of {run}\n"
+        yield from map(str, long_runs.violations.values())
+        yield "--trace FILE writes the run" if self.trace else "the run does not fit into a trace"
+        if self.falsely_proved:
             yield f"Z3 had proved the property of the translated model; {INTERNAL_ERROR}"
-            return
+        else:
+            yield ""
+            yield from self._format_property_table()
+
+    def _format_verdicts(self) -> Iterator[str | Text]:
+        """Yield the scope of the theorem with the verdict on each property, or the unsupported code."""
+        bounds = self.question.bounds
         if self.outside:
             yield str(self.outside)
             yield from warning_lines(self.warnings)
         else:
-            word = "proved" if self.verdict == "proved" else "open: neither proved nor refuted"
-            order = ", ordering only messages that depend on each other" * loaded.model.semantic
-            order += report.unchecked_order_suffix(self.names)
-            yield f"{word} for {scope}, no self-addressed messages, no faults{order}"
+            word = "proved" if self.verdict == Verdict.PROVED else "open: neither proved nor refuted"
+            scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
+            scope += ", no self-addressed messages, no faults"
+            if self.question.calls.model.semantic:
+                scope += ", ordering only messages that depend on each other"
+            yield f"{word} for {scope}{report.unchecked_order_suffix(self.names)}"
             yield from warning_lines(self.warnings)
             yield ""
-            yield from format_table(
-                [name, word, self._why_unproved(name) or ""] for name, word in self.verdicts.items()
-            )
+            yield from self._format_property_table()
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
-        if self.proved:
-            if self.hypotheses:
-                yield "\nhypotheses (assumed, not proved)"
-                for text in self.hypotheses:
-                    yield f"  {'for Delivery: ' * (text != TERMINATION_HYPOTHESIS)}{text}"
-            yield from _format_conjuncts("the invariant", self.invariant, self.notes)
-            yield from self._format_trusted_base()
-        if self.verdict != "proved" and self.holds_within_bound:
-            yield from self._format_advice()
+
+    def _format_property_table(self) -> list[str]:
+        reasons = {name: self._why_unproved(name) for name in self.names if name not in self.violated}
+        return format_table([name, verdict, reasons.get(name) or ""] for name, verdict in self.verdicts.items())
 
     def _why_unproved(self, name: str) -> str | None:
-        depends = "CausalOrder" in self.reasons and name not in self.violated
+        depends = "CausalOrder" in self.reasons and name not in self.violated and name not in self.proved
         return self.reasons.get(name, "its proof needs CausalOrder" if depends else None)
+
+    def _format_hypotheses(self) -> Iterator[str]:
+        if self.hypotheses:
+            yield "\nhypotheses (assumed, not proved)"
+        for text in self.hypotheses:
+            yield f"  {text}" if text == TERMINATION_HYPOTHESIS else f"  for Delivery: {text}"
 
     def _format_trusted_base(self) -> Iterator[str]:
         bounds = self.question.bounds
         yield "\nwhat the proof rests on"
         caveat = f"; for {self.hard}, other seeds hit the resource limit" if self.hard else ""
         count_text = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
-        yield f"  Z3 proved {count_text} with {self.seeds} seed{'s' * (self.seeds > 1)}{caveat}"
+        yield f"  Z3 proved {count_text} with {counted(self.seeds, 'seed')}{caveat}"
         yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
         yield f"  the translation is not verified; it agreed with Python on {self.values:,} values in random runs"
         for count, what, sends in (
             (self.explored, "process states and copies", bounds.sends),
             (self.global_states, "global states", self.global_sends),
         ):
-            runs = f"runs of {bounds.processes} processes with at most {sends} send{'s' * (sends > 1)}"
-            yield from [f"  checked without Z3: the invariant holds of all {count:,} {what} in {runs}"] * bool(count)
+            if count:
+                runs = f"runs of {bounds.processes} processes with at most {counted(sends, 'send')}"
+                yield f"  checked without Z3: the invariant holds of all {count:,} {what} in {runs}"
         yield f"  not mechanised: {'; '.join(text for text in self.on_paper if text not in self.hypotheses)}"
+
+    def _format_long_runs(self) -> Iterator[str]:
         if self.long_runs:
             yield "\nlong runs of the Python model, without Z3, found no violation"
             yield from (f"  {line}" for line in self.long_runs.lines())
@@ -203,13 +240,16 @@ class Outcome:
     def _format_advice(self) -> Iterator[str]:
         if self.lost:
             yield "\nconjuncts that a step was not shown to preserve; the first often points to a bug"
-            yield from (f"  lost at {step.where}: {conjunct.text}" for conjunct, step in list(self.lost.items())[:3])
-            if len(self.lost) > 3:
-                yield f"  and {len(self.lost) - 3} more, which --json lists"
+            for conjunct, step in list(self.lost.items())[:MAX_LOST_SHOWN]:
+                yield f"  lost at {step.where}: {conjunct.text}"
+            if len(self.lost) > MAX_LOST_SHOWN:
+                yield f"  and {len(self.lost) - MAX_LOST_SHOWN} more, which --json lists"
         elif self.reasons and not self.proved:
             title = "true in the sampled runs, and not enough for a proof"
             yield from _format_conjuncts(title, self.guessed, self.notes)
         yield f"\nnothing is violated in the runs of {describe_bounds(self.question.bounds)}"
+        if not self.proved:  # otherwise they are listed with the proof
+            yield from self._format_long_runs()
         if self.reasons:
             yield (
                 "next: look for a larger counterexample with `precede check --search directed`; or say what a variable "
@@ -229,7 +269,10 @@ class Outcome:
             stopped=self.stopped,
             warnings=self.warnings,
             sending=self.sending and self.sending._asdict(),
-            properties={name: {"verdict": x, "reason": self._why_unproved(name)} for name, x in self.verdicts.items()},
+            properties={
+                name: {"verdict": verdict, "reason": self._why_unproved(name), "evaluated": self.evaluated[name]}
+                for name, verdict in self.verdicts.items()
+            },
             invariant=[{"about": conjunct.holder, "text": conjunct.text} for conjunct in self.invariant],
             lost=[{"text": c.text, "step": x.step, **_location_json(x.place)} for c, x in self.lost.items()],
             outside=outside and {"what": outside.what, "instead": outside.instead, **_location_json(outside.place)},

@@ -1,13 +1,14 @@
 """Drives the proof of a model for any number of processes. The verdict is proved, violated, open or unsupported.
 
 It model-checks a small bound, then tries each strategy: sample runs, infer an invariant, recheck it without Z3, and
-test the result in long runs. If no proof is found, it searches larger runs for a counterexample.
+test the result in long runs. For properties that stay open, it searches larger runs, then long runs, for a
+counterexample.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
 from copy import copy
 from dataclasses import replace
@@ -25,9 +26,10 @@ from precede.checker.search.directed.shrinking import Shrinker
 from precede.checker.search.dispatch import check_problem
 from precede.checker.search.explicit import Limits
 from precede.checker.search.outcome import CheckOutcome
-from precede.checker.support.errors import STUCK, VIOLATED, UsageError
+from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import format_progress
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason
+from precede.checker.support.verdicts import Verdict, require_evidence, worst_exit_code
 from precede.proofs.framework.solver import defer_signals
 from ..long_runs import STUCK_CALL, run_long
 from ..smtlib import Query, render_terms
@@ -48,6 +50,7 @@ NEED_TERMINATION = ("Delivery", "NoNeedlessDelay")
 SEARCH_BOUNDS = ((3, 12), (4, 8), (6, 8))
 """The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
 SEARCH_RUNS = 60
+"""The number of guided random runs at each of these bounds, for an effort of 1."""
 INITIAL_STATE_LIMIT = 100_000
 """Signals can blow up the state space. More states are explored only if the model can be translated."""
 
@@ -136,38 +139,50 @@ class _ProofAttempt:
 
     def run(self) -> None:
         """Model-check the small bound, keep the best outcome of the strategies, then search larger runs."""
-        outcome, problem = self.outcome, self.problem
-        properties = [*problem.properties, *(h for h in self.hints if h.name not in outcome.names)]
-        strategies, lookahead = tee(choose_strategies(problem, self.hints, self._report_progress))
-        bounded = self._model_check(problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
-        if bounded.result.verdict == "incomplete" and bounded.result.stop_reason is StopReason.STATE_LIMIT:
+        outcome = self.outcome
+        strategies, lookahead = tee(choose_strategies(self.problem, self.hints, self._report_progress))
+        properties = [*self.problem.properties, *(hint for hint in self.hints if hint.name not in outcome.names)]
+        bounded = self._model_check(self.problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
+        if bounded.result.verdict == Verdict.INCOMPLETE and bounded.result.stop_reason is StopReason.STATE_LIMIT:
             if all(isinstance(strategy, Unsupported) for strategy in lookahead):  # no proof can follow: report why
                 self._try_strategy(next(strategies))
                 return
-            bounded = self._model_check(problem, properties)
-        outcome.sending = bounded.result.sending
-        if bounded.result.verdict == "violated":
-            outcome.violated = [p.name for p in bounded.result.properties if p.verdict == "violated"]
-            outcome.trace, outcome.violation_code = bounded.trace, bounded.result.exit_code
+            bounded = self._model_check(self.problem, properties)
+        self._record_bounded_check(bounded)
+        if not outcome.holds_within_bound:
             return
-        if bounded.result.verdict != "holds":
-            outcome.stopped = explain_incomplete(bounded.result)
-            return
-        outcome.holds_within_bound = True
-        initial = copy(outcome)
+        self._try_strategies(strategies)
+        if outcome.verdict == Verdict.OPEN and not outcome.stopped:
+            self._search_counterexample()
+        if outcome.proved and not outcome.violated and not outcome.stopped:
+            self._search_blocked_sender()
+
+    def _record_bounded_check(self, bounded: CheckOutcome) -> None:
+        """Copy the result of model checking into the outcome. Only `holds_within_bound` lets a proof begin."""
+        outcome, result = self.outcome, bounded.result
+        outcome.sending = result.sending
+        outcome.evaluated_within_bound.update(one.name for one in result.properties if not one.empty)
+        if result.verdict == Verdict.VIOLATED:
+            outcome.violated = [one.name for one in result.properties if one.verdict == Verdict.VIOLATED]
+            outcome.trace, outcome.violation_code = bounded.trace, result.exit_code
+        elif result.verdict == Verdict.HOLDS:
+            outcome.holds_within_bound = True
+        else:
+            outcome.stopped = explain_incomplete(result)
+
+    def _try_strategies(self, strategies: Iterator[Strategy[Any] | Unsupported]) -> None:
+        """Try one strategy after the other until the verdict is certain, and keep the outcome that says the most."""
+        outcome, initial = self.outcome, copy(self.outcome)
         self._try_strategy(next(strategies))
-        while outcome.verdict not in ("proved", "violated") and not outcome.stopped:
+        while outcome.verdict not in (Verdict.PROVED, Verdict.VIOLATED) and not outcome.stopped:
             if not (strategy := next(strategies, None)):
                 break
             other = replace(initial, reasons={}, uses={})
             _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text)._try_strategy(strategy)
-            if not other.outside and (outcome.outside or other.violated or len(other.proved) > len(outcome.proved)):
+            says_more = outcome.outside or other.violated or len(other.proved) > len(outcome.proved)
+            if says_more and not other.outside:
                 vars(outcome).update(vars(other))
             outcome.stopped = other.stopped
-        if outcome.verdict == "open" and not outcome.stopped:
-            self._search_counterexample()
-        if outcome.proved and not outcome.violated and not outcome.stopped:
-            self._search_blocked_sender()
 
     def _search_blocked_sender(self) -> None:
         """Look beyond the bound for a blocked sender, which would make the theorem true but useless."""
@@ -186,6 +201,7 @@ class _ProofAttempt:
                 if proved and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
                     self.outcome.proved, self.outcome.invariant = proved, conjuncts
                     self._withdraw_if_stuck()
+                    self._withdraw_if_vacuous()
         except Unsupported as error:
             self.outcome.outside = error
 
@@ -196,6 +212,18 @@ class _ProofAttempt:
             withdrawn = [name for name in outcome.proved if name in NEED_TERMINATION]
             outcome.proved = [name for name in outcome.proved if name not in withdrawn]
             outcome.reasons |= dict.fromkeys(withdrawn, f"{STUCK_CALL} in a long run; --effort waits longer")
+
+    def _withdraw_if_vacuous(self) -> None:
+        """Leave open a property of which no concrete run had an instance. Its proof would say nothing."""
+        outcome = self.outcome
+        for name in list(outcome.proved):
+            verdict, note = require_evidence(
+                Verdict.PROVED, outcome.evaluated[name], reason="no run had a step that could violate it",
+                remedy="look at which sends the model refuses, or give more --sends",
+            )  # fmt: skip
+            if verdict != Verdict.PROVED:
+                outcome.proved.remove(name)
+                outcome.reasons[name] = note
 
     def _check_samples(self, samples: Samples) -> bool:
         """Record the statistics of the random runs; return False if one of them violates a property."""
@@ -269,27 +297,42 @@ class _ProofAttempt:
             UserProperty("the invariant of copies", "packet", frozenset({"packet", "past"}),
                          lambda packet, past: holds(CONTROL, copy=(packet, past))),
         ]).result  # fmt: skip
-        if result.verdict != "holds":
-            self.outcome.stopped = error_text if result.verdict == "violated" else explain_incomplete(result)
-        return result.verdict == "holds"
+        if result.verdict != Verdict.HOLDS:
+            self.outcome.stopped = error_text if result.verdict == Verdict.VIOLATED else explain_incomplete(result)
+        return result.verdict == Verdict.HOLDS
 
     def _holds_in_long_runs(self, proved: Sequence[str]) -> bool:
         """Test the properties that Z3 proved on the Python model, far beyond the bound."""
+        self._run_long([item for item in self.problem.properties if property_name(item) in proved], proved)
+        return not self.outcome.violated
+
+    def _run_long(self, properties: Sequence[str | UserProperty], proved: Sequence[str]) -> None:
+        """Check these properties in long runs, and record the runs and their violations. Z3 has `proved` some."""
         outcome, calls = self.outcome, self.problem.calls
-        properties = [item for item in self.problem.properties if property_name(item) in proved]
-        outcome.long_runs = runs = run_long(calls, properties, self.effort, self._report_progress)
-        if runs.violation:
-            outcome.violated = [property_name(runs.violation.item)]
-            outcome.violation_code = STUCK if runs.violation.item == "Delivery" else VIOLATED
+        unproved = [name for name in outcome.names if name not in proved]
+        outcome.long_runs = runs = run_long(calls, properties, self.effort, self._report_progress, unproved)
+        if runs.violations:
+            outcome.violated = list(runs.violations)
+            outcome.falsely_proved = [name for name in proved if name in runs.violations]
+            outcome.violation_code = worst_exit_code(violation.exit_code for violation in runs.violations.values())
+            self.on_text("recording the counterexample")
             outcome.trace = runs.record_trace(calls)
-        return runs.violation is None
 
     def _search_counterexample(self) -> None:
-        """Search larger runs for a violation of the properties that are still open."""
+        """Search for a violation of the properties that are still open: in short runs first, for a short trace."""
         outcome = self.outcome
-        settled = [*outcome.proved, *([] if self.problem.calls.has_facts() else ["Minimality"])]
-        left = tuple(p for p, name in zip(self.problem.properties, outcome.names, strict=True) if name not in settled)
-        for processes, sends in SEARCH_BOUNDS if left else ():
+        has_facts = self.problem.calls.has_facts()
+        testable = [item for item in self.problem.properties if item != "Minimality" or has_facts]
+        if left := tuple(item for item in testable if property_name(item) not in outcome.proved):
+            self._search_short_runs(left)
+        has_stuck_call = outcome.long_runs is not None and outcome.long_runs.has_stuck_call  # it would be stuck again
+        if left and outcome.verdict == Verdict.OPEN and not outcome.stopped and not has_stuck_call:
+            self._run_long(testable, proved=outcome.proved)
+
+    def _search_short_runs(self, left: tuple[str | UserProperty, ...]) -> None:
+        """Take guided random runs at the `SEARCH_BOUNDS`, until one violates a property in `left`."""
+        outcome = self.outcome
+        for processes, sends in SEARCH_BOUNDS:
             bounds = replace(self.bounds, processes=processes, sends=sends, sends_per_process=None)
             runs, seconds = SEARCH_RUNS * self.effort, self.seconds_left()
             found = find_violations(self.loaded, bounds, left, runs=runs, seconds=seconds, on_text=self.on_text)

@@ -1,36 +1,39 @@
-"""Tests a proved theorem in long concrete runs, which share no code with symbolic execution, the theories or Z3."""
+"""Tests the properties of a theorem, proved or open, in long concrete runs.
+
+The runs share no code with symbolic execution, the theories or Z3.
+"""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from itertools import groupby
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.result import Counterexample, Schedule
+from precede.checker.core.result import Schedule
 from precede.checker.core.stuck_calls import poll_stuck_calls
-from precede.checker.core.trace import Trace, record_trace
-from precede.checker.support.errors import ConfigurationError, ModelError, PropertyError
+from precede.checker.core.trace import Trace
+from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.progress import counted
-from .model_code import LineCoverage, ModelCode
+from .counterexample import record_violation
+from .coverage import LineCoverage
+from .model_code import ModelCode
 from .monitor import MAX_PAST, Violation, reads_past
 from .simulator import Simulator
 from .workloads import Workload, plan_workloads
 
-MAX_TRACE, MAX_SEMANTIC_TRACE = 300, 20
-"""The maximum length of a recorded counterexample. A trace stores explicit causal pasts, which are expensive."""
 CALL_GRACE_SECONDS = 10.0
 """Processor time that one call may take beyond the limit of its whole run, so that a slow step is still checked."""
 STUCK_CALL = "a call did not return"
 
 
 class RunSize(NamedTuple):
-    """The size that one run reached. `backlog` is the most packets on one channel; `stopped`, why it ended early."""
+    """The size that one run reached. `backlog` is the most packets on one channel; `stopped`, why it ended early;
+    `violated`, the property whose violation ended it."""
 
     workload: str
     processes: int
@@ -38,6 +41,7 @@ class RunSize(NamedTuple):
     steps: int
     backlog: int
     stopped: str | None
+    violated: str | None = None
 
     def __str__(self) -> str:
         return f"{self.processes} processes, {counted(self.messages, 'message')}, {counted(self.steps, 'step')}"
@@ -45,9 +49,13 @@ class RunSize(NamedTuple):
 
 @dataclass
 class LongRuns:
-    """The result of `run_long`. A `violation` is at the end of the last run, whose events are in `schedule`. `sampled`
-    names the properties checked at only some steps, `never_ran` has the uncovered lines by file, and `constants_beyond`
-    the model's integer constants that no run's message count exceeded."""
+    """The result of `run_long`.
+
+    `violation` is the first of the `violations`, and `schedule` has the events of its run. `sampled` names the
+    properties checked at only some steps, `never_ran` has the uncovered lines by file, and `constants_beyond` the
+    model's integer constants that no run's message count exceeded. `evaluated` counts, for each property, the
+    instances that could have violated it.
+    """
 
     runs: list[RunSize] = field(default_factory=list)
     constants_beyond: list[int] = field(default_factory=list)
@@ -55,6 +63,13 @@ class LongRuns:
     never_ran: dict[str, list[int]] = field(default_factory=dict)
     violation: Violation | None = None
     schedule: Schedule = ()
+    violations: dict[str, Violation] = field(default_factory=dict)
+    evaluated: Counter[str] = field(default_factory=Counter)
+
+    @property
+    def violating_run(self) -> RunSize:
+        """The run that ends in `violation`."""
+        return next(run for run in self.runs if run.violated)
 
     @property
     def has_stuck_call(self) -> bool:
@@ -66,6 +81,8 @@ class LongRuns:
         for run in self.runs:
             cut = f"; cut short: {run.stopped}" if run.stopped else ""
             yield f"{run.workload}: {run}, up to {run.backlog:,} on one channel{cut}"
+        if unevaluated := [name for name, count in self.evaluated.items() if not count]:
+            yield f"never evaluated: {', '.join(unevaluated)}"
         if self.sampled:
             yield f"checked at a sample of the steps, up to message {MAX_PAST:,}: {', '.join(self.sampled)}"
         if self.constants_beyond:
@@ -79,38 +96,46 @@ class LongRuns:
             "runs": [run._asdict() for run in self.runs],
             "constants_beyond": self.constants_beyond,
             "sampled": self.sampled,
+            "evaluated": dict(self.evaluated),
             "never_ran": [{"file": file, "lines": lines} for file, lines in self.never_ran.items()],
         }
 
     def record_trace(self, calls: ModelCalls) -> Trace | None:
         """Return the counterexample as a trace, or None if there is none or it exceeds the limits of traces."""
-        if self.violation and len(self.schedule) <= (MAX_SEMANTIC_TRACE if calls.model.semantic else MAX_TRACE):
-            run, name = self.runs[-1], property_name(self.violation.item)
-            with suppress(ConfigurationError):
-                bounds = replace(calls.bounds, processes=run.processes, sends=run.messages, sends_per_process=None)
-                witness, larger = Counterexample(self.schedule, str(self.violation)), ModelCalls(calls.loaded, bounds)
-                source = "precede prove"
-                return record_trace(larger, bounds, self.schedule, property=name, witness=witness, source=source)
-        return None
+        if self.violation is None:
+            return None
+        return record_violation(calls, self.violating_run.processes, self.schedule, self.violation)
 
 
 def run_long(
     calls: ModelCalls, properties: Sequence[str | UserProperty], effort: float = 1,
-    on_progress: Callable[[str], None] = lambda text: None,
+    on_progress: Callable[[str], None] = lambda text: None, unproved: Collection[str] = (),
 ) -> LongRuns:  # fmt: skip
-    """Check provable properties in long runs, under the load and the channel of `calls`, up to the first violation.
+    """Check provable properties in long runs, under the load and the channel of `calls`.
 
-    `effort` multiplies the processor time that a run may take. `on_progress` may raise to stop the work. Raises
-    ModelError or PropertyError if the user's code raises.
+    The first violation ends the work, unless its property is named in `unproved`: then the runs go on with the other
+    properties. `effort` multiplies the processor time that a run may take. `on_progress` may raise to stop the work.
+    Raises ModelError or PropertyError if the user's code raises before any violation.
     """
-    code = ModelCode([calls.model])
     functions = [item.function for item in properties if not isinstance(item, str)]
-    constants, coverage = ModelCode([calls.model, *functions]).constants, LineCoverage(code.functions)
+    constants = ModelCode([calls.model, *functions]).constants
+    coverage = LineCoverage(ModelCode([calls.model]).functions)
     result = LongRuns(sampled=[property_name(item) for item in properties if reads_past(item)])
-    for workload in plan_workloads(constants):
-        with redirect_stdout_to_stderr(), coverage.record():
-            _execute(workload._replace(seconds=workload.seconds * effort), calls, properties, on_progress, result)
-        if result.violation:
+    workloads = [workload._replace(seconds=workload.seconds * effort) for workload in plan_workloads(constants)]
+    remaining = list(properties)
+    while workloads and remaining:
+        try:
+            with redirect_stdout_to_stderr(), coverage.record():
+                violated = _execute(workloads[0], calls, remaining, on_progress, result).violated
+        except (ModelError, PropertyError):
+            if result.violation is None:
+                raise
+            break  # the error may be a consequence of the violation, which is the better report
+        if violated is None:
+            del workloads[0]
+        elif violated in unproved:  # the workload is repeated, so that it reaches its full size for the others
+            remaining = [item for item in remaining if property_name(item) != violated]
+        else:
             break
     result.constants_beyond = sorted(c for c in constants if all(c >= run.messages for run in result.runs))
     result.never_ran = coverage.missed_lines()
@@ -124,13 +149,13 @@ class _OverBudget(Exception):
 def _execute(
     workload: Workload, calls: ModelCalls, properties: Sequence[str | UserProperty], on_progress: Callable[[str], None],
     result: LongRuns,
-) -> None:  # fmt: skip
-    """Execute one run, and add it to the result."""
-    started, stopped = time.thread_time(), None
+) -> RunSize:  # fmt: skip
+    """Execute one run, add it to the result, and return its size."""
+    started, stopped, violated = time.thread_time(), None, None
 
     def size() -> RunSize:
         messages = len(run.monitor.messages)
-        return RunSize(workload.name, workload.processes, messages, len(run.schedule), run.backlog, stopped)
+        return RunSize(workload.name, workload.processes, messages, len(run.schedule), run.backlog, stopped, violated)
 
     def poll() -> None:
         on_progress(f"long run, {workload.name}: {size()}")
@@ -157,12 +182,20 @@ def _execute(
     except _OverBudget as reason:
         stopped = str(reason)
     except Violation as violation:
-        result.violation, result.schedule = violation, tuple(run.schedule)
+        violated = property_name(violation.item)
+        result.violations[violated] = violation
+        if result.violation is None:
+            result.violation, result.schedule = violation, tuple(run.schedule)
     except (ModelError, PropertyError) as error:
         raise type(error)(f"{error}, in a long run of {size()}") from error
     result.runs.append(size())
+    result.evaluated.update(run.monitor.evaluated)
+    return size()
 
 
 def _format_ranges(numbers: Sequence[int]) -> str:
-    ranges = ([n for _, n in part] for _, part in groupby(enumerate(numbers), lambda pair: pair[1] - pair[0]))
-    return ", ".join(f"{part[0]}-{part[-1]}" if len(part) > 1 else str(part[0]) for part in ranges)
+    """Format ascending numbers such as 3, 4, 5, 9 as "3-5, 9"."""
+    firsts = [number for number in numbers if number - 1 not in numbers]
+    lasts = [number for number in numbers if number + 1 not in numbers]
+    ranges = zip(firsts, lasts, strict=True)
+    return ", ".join(str(first) if first == last else f"{first}-{last}" for first, last in ranges)

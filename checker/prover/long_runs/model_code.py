@@ -1,15 +1,16 @@
-"""Tells the long runs how large to be, and what they missed. A bug behind `if number > 500` needs over 500 messages, so
-`ModelCode` collects the model's integer constants. `LineCoverage` finds the lines that no run reached."""
+"""Finds the functions and the integer constants of a model, which tell the long runs what to cover and how large to be.
+
+A bug behind `if number > 500` shows only in a run with over 500 messages.
+"""
 
 from __future__ import annotations
 
 import dis
 import sys
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from functools import cached_property, partial
-from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
+from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 from precede.checker.core.bytecode import original_code
@@ -18,6 +19,7 @@ HANDLERS = ("start", "send", "receive", "signal", "internal")
 IMPLICIT = ("__init__", "__post_init__", "__call__", "__get__", "__set__", "_value_")
 """Members that Python uses although no code names them."""
 MAX_EXPONENT = 16
+"""No run has more than 2**16 messages, so larger powers of two are of no use."""
 
 
 class ModelCode:
@@ -37,7 +39,7 @@ class ModelCode:
         for root in roots:
             self._visit(root)
         count = 0
-        while count != len(self._seen):
+        while count != len(self._seen):  # a newly found function may name more attributes of the objects found so far
             count = len(self._seen)
             for member in [member for owner in self._user_objects for member in self._members(owner)]:
                 self._visit(member)
@@ -112,52 +114,3 @@ def _is_user_module(module: str | None) -> bool:
     name = module or "builtins"
     is_precede = name.startswith("precede.checker") or name == "precede.models.interface"
     return name.partition(".")[0] not in sys.stdlib_module_names and not is_precede
-
-
-class LineCoverage:
-    """Records which lines of some functions run. A function is traced only until all its lines have run."""
-
-    def __init__(self, functions: Iterable[CodeType]) -> None:
-        self._functions = {id(code): code for code in functions}
-        self._unreached = {key: lines for key, code in self._functions.items() if (lines := _body_lines(code))}
-
-    def on_call(self, frame: FrameType, event: str, argument: object) -> Any:
-        """Return the local trace function of a frame, as `sys.settrace` expects."""
-        return self._on_line if id(frame.f_code) in self._unreached else None
-
-    def _on_line(self, frame: FrameType, event: str, argument: object) -> Any:
-        lines = self._unreached.get(id(frame.f_code), set())
-        lines.discard(frame.f_lineno)
-        if not lines:
-            self._unreached.pop(id(frame.f_code), None)
-            if not self._unreached:
-                sys.settrace(None)
-        return self._on_line
-
-    @contextmanager
-    def record(self) -> Iterator[None]:
-        """Trace the current thread inside the block."""
-        with trace_with(self.on_call if self._unreached else None):
-            yield
-
-    def missed_lines(self) -> dict[str, list[int]]:
-        """Return the sorted numbers of the lines that never ran, by file."""
-        files = defaultdict[str, set[int]](set)
-        for key, lines in self._unreached.items():
-            files[self._functions[key].co_filename] |= lines
-        return {file: sorted(lines) for file, lines in sorted(files.items())}
-
-
-@contextmanager
-def trace_with(tracer: Callable[..., Any] | None) -> Iterator[None]:
-    """Replace the thread's trace function inside the block."""
-    before = sys.gettrace()
-    sys.settrace(tracer)
-    try:
-        yield
-    finally:
-        sys.settrace(before)
-
-
-def _body_lines(code: CodeType) -> set[int]:
-    return {line for _, _, line in code.co_lines() if line and line > code.co_firstlineno}

@@ -7,27 +7,38 @@ semantic order a message waits only for the messages on which its send is declar
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from precede.checker.core.causal_past import LocalEvent, Past, Sent, required_on_copy
-from precede.checker.core.properties import UserProperty
+from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent, required_on_copy
+from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.protocols import AtomicDelivery
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.support.errors import ModelError
+from precede.checker.support.verdicts import violation_exit_code
 from precede.models import Message, Packet, Step
-from .model_code import trace_with
+from .coverage import trace_with
 
 MAX_PAST = 1200
 """Explicit causal pasts take quadratic memory. Properties that read them are checked up to this many messages."""
 
 
 class Violation(Exception):
-    """A run violates `item`; `str(error)` says how."""
+    """A run violates `item`; `str(error)` says how. The other arguments are those of a `Counterexample`."""
 
-    def __init__(self, item: str | UserProperty, explanation: str) -> None:
+    def __init__(
+        self, item: str | UserProperty, explanation: str, process: int | None = None, message: Message | None = None,
+        loop: int | None = None,
+    ) -> None:  # fmt: skip
         super().__init__(explanation)
-        self.item = item
+        self.item, self.process, self.loop = item, process, loop
+        self.message: MessageId | None = (message.sender, message.number) if message else None
+
+    @property
+    def exit_code(self) -> int:
+        """11, 12 or 13, as for `precede check`."""
+        return violation_exit_code(property_name(self.item), is_lasso=self.loop is not None)
 
 
 class _Sent(Sent):
@@ -63,9 +74,13 @@ class Monitor:
         self._checked_every_step = [item for item in properties if not isinstance(item, str) and not reads_past(item)]
         self._sampled = list(filter(reads_past, properties))
         self._next_sample = 0.0
+        self.evaluated = dict.fromkeys(map(property_name, properties), 0)
+        """For each property, how many deliveries, waits, states or copies could have violated it."""
         self.messages: list[Message] = []
         self._records: dict[Message, _Record] = {}
         self.undelivered = dict.fromkeys(processes, 0)  # for each process, the mask of the messages that it awaits
+        self._addressed = dict.fromkeys(processes, 0)  # the same, with those that it has delivered
+        self._judged_copies = 0  # the number of copies that had been sent when Delivery was last checked
         self._past_masks = dict.fromkeys(processes, 0)
         self._event_masks = {p: [0] for p in processes}
         """Under semantic order, the mask of the sends on which each event of a process depends."""
@@ -86,6 +101,7 @@ class Monitor:
         self._records[message] = _Record(index, self._add_event(p, step, 1 << index), set(message.dests), sent)
         for d in message.dests:
             self.undelivered[d] |= 1 << index
+            self._addressed[d] |= 1 << index
 
     def on_internal(self, p: int, step: Step) -> None:
         """Record an internal event."""
@@ -110,25 +126,41 @@ class Monitor:
         if packet.to in self._get_record(packet.message).lacking:
             self._held[packet.to].add(packet.message)
 
+    def _checks(self, name: str, instances: int = 1) -> bool:
+        """Return whether a built-in property is to be checked; if so, count that many instances of it."""
+        if name in self._built_in:
+            self.evaluated[name] += instances
+        return name in self._built_in
+
     def on_refusal(self, packet: Packet) -> None:
         """Check that causal order justifies the wait of a packet."""
-        if "NoNeedlessDelay" in self._built_in and self._is_deliverable(packet.message, packet.to):
-            raise Violation("NoNeedlessDelay", f"{_label(packet.message)} waits needlessly at process {packet.to}")
+        message, p = packet.message, packet.to
+        if self._checks("NoNeedlessDelay") and self._is_deliverable(message, p):
+            raise Violation("NoNeedlessDelay", f"{_label(message)} waits needlessly at process {p}", p, message)
 
     def check_held(self, p: int, internal: Callable[[int], Sequence[Step]]) -> None:
         """Check that an `internal` step can deliver each buffered message that causal order allows to deliver."""
-        if "NoNeedlessDelay" in self._built_in and (ready := {m for m in self._held[p] if self._is_deliverable(m, p)}):
-            for message in sorted(ready.difference(*(step.delivered for step in internal(p)))):
-                raise Violation("NoNeedlessDelay", f"process {p} holds {_label(message)} back needlessly")
+        if not self._checks("NoNeedlessDelay", len(self._held[p])):
+            return
+        deliverable = {message for message in self._held[p] if self._is_deliverable(message, p)}
+        if deliverable and (stuck := deliverable.difference(*(step.delivered for step in internal(p)))):
+            message = min(stuck)
+            raise Violation("NoNeedlessDelay", f"process {p} holds {_label(message)} back needlessly", p, message)
 
     def on_step(self, p: int, step: Step) -> None:
         """Check the deliveries, the new state and the packets of a step."""
-        for message in step.delivered:
+        for message in self._in_delivery_order(step.delivered):
             self._deliver(p, message, step)
         for item in self._checked_every_step:
             self._check(item, p, step)
         if self._sampled and time.thread_time() >= self._next_sample:
             self.check_pasts(p, step)
+
+    def _in_delivery_order(self, delivered: Iterable[Message]) -> Iterable[Message]:
+        """Give an atomic delivery, which is a set, the order of the sends. That order respects causality."""
+        if isinstance(delivered, AtomicDelivery | set | frozenset):
+            return sorted(delivered, key=lambda message: self._get_record(message).index)
+        return delivered
 
     def check_pasts(self, p: int, step: Step) -> None:
         """Check the properties that read the past. They get a third of the processor time."""
@@ -138,21 +170,33 @@ class Monitor:
                 self._check(item, p, step)
         self._next_sample = started + 3 * (time.thread_time() - started)
 
-    def on_quiescence(self) -> None:
-        """Check Delivery in a state in which only sends are possible."""
+    def check_delivery(self, loop: int | None = None) -> None:
+        """Check that every message is delivered. Call it only if that can no longer change without a new send.
+
+        That is so at quiescence, or when the steps after the first `loop` steps can be repeated for ever, fairly.
+        """
+        copies = sum(mask.bit_count() for mask in self._addressed.values())
+        new_copies, self._judged_copies = copies - self._judged_copies, copies
+        if not self._checks("Delivery", new_copies):
+            return
+        why = "nothing can happen any more" if loop is None else "the last steps can go on for ever, fairly"
         for p, mask in self.undelivered.items():
-            if mask and "Delivery" in self._built_in:
-                raise Violation("Delivery", f"process {p} never delivers {self._oldest(mask)}")
+            if mask:
+                message = self._oldest(mask)
+                explanation = f"{why}, and process {p} never delivers {_label(message)}"
+                raise Violation("Delivery", explanation, p, message, loop)
 
     def _deliver(self, p: int, message: Message, step: Step) -> None:
         record = self._get_record(message)
         if p not in message.dests:
             raise ModelError(f"process {p} delivers {_label(message)}, which is not addressed to it")
-        if p not in record.lacking:
-            if "Integrity" in self._built_in:
-                raise Violation("Integrity", f"process {p} delivers {_label(message)} twice")
-        elif "CausalOrder" in self._built_in and (missing := record.predecessors & self.undelivered[p]):
-            raise Violation("CausalOrder", f"process {p} delivers {_label(message)} before {self._oldest(missing)}")
+        if self._checks("Integrity") and p not in record.lacking:
+            raise Violation("Integrity", f"process {p} delivers {_label(message)} twice", p, message)
+        self._checks("NoNeedlessDelay")  # the message could have been held back
+        has_predecessors = p in record.lacking and record.predecessors & self._addressed[p]
+        if has_predecessors and self._checks("CausalOrder") and (missing := record.predecessors & self.undelivered[p]):
+            overtaken = _label(self._oldest(missing))
+            raise Violation("CausalOrder", f"process {p} delivers {_label(message)} before {overtaken}", p, message)
         self._add_event(p, step, record.predecessors | 1 << record.index)
         self.undelivered[p] &= ~(1 << record.index)
         self._held[p].discard(message)
@@ -166,22 +210,27 @@ class Monitor:
         """Check Minimality (the only built-in `item`) or a user's property on the step's new state and packets."""
         copies = [(one, self._get_record(one.message).sent) for one in step.packets if isinstance(one, Packet)]
         if isinstance(item, str):
-            if frozenset(self._call("state_facts", step.state)) != self._pasts[p].required():
-                raise Violation(item, f"the facts of process {p} are not the required ones")
-            for packet, sent in copies:
-                if sent and frozenset(self._call("packet_facts", packet)) != required_on_copy(sent, packet.to):
-                    raise Violation(
-                        item, f"the facts on {_label(sent.message)} to {packet.to} are not the required ones"
-                    )
+            self._check_minimality(p, step.state, copies)
         elif item.kind == "state":
             if not self._holds(item, process=p, state=step.state, past=self._pasts[p]):
-                raise Violation(item, f"{item.name} is false at process {p}")
+                raise Violation(item, f"{item.name} is false at process {p}", p)
         else:
             for packet, sent in copies:
                 if not self._holds(item, packet=packet, past=sent and sent.past):
-                    raise Violation(item, f"{item.name} is false of {_label(packet.message)} to {packet.to}")
+                    explanation = f"{item.name} is false of {_label(packet.message)} to {packet.to}"
+                    raise Violation(item, explanation, p, packet.message)
+
+    def _check_minimality(self, p: int, state: Any, copies: Sequence[tuple[Packet, Sent | None]]) -> None:
+        self.evaluated["Minimality"] += 1 + len(copies)
+        if frozenset(self._call("state_facts", state)) != self._pasts[p].required():
+            raise Violation("Minimality", f"the facts of process {p} are not the required ones", p)
+        for packet, sent in copies:
+            if sent and frozenset(self._call("packet_facts", packet)) != required_on_copy(sent, packet.to):
+                explanation = f"the facts on {_label(sent.message)} to {packet.to} are not the required ones"
+                raise Violation("Minimality", explanation, p, sent.message)
 
     def _holds(self, item: UserProperty, **values: Any) -> bool:
+        self.evaluated[item.name] += 1
         values["model"] = self._model
         return item.judge(**{key: values[key] for key in item.needs})
 
@@ -194,9 +243,10 @@ class Monitor:
             raise ModelError(f"the model delivers or transmits {message!r}, which was never sent")
         return self._records[message]
 
-    def _oldest(self, mask: int) -> str:
-        return _label(self.messages[(mask & -mask).bit_length() - 1])
+    def _oldest(self, mask: int) -> Message:
+        lowest_bit = mask & -mask
+        return self.messages[lowest_bit.bit_length() - 1]
 
 
 def _label(message: Message) -> str:
-    return format_message_id(message[:2])
+    return format_message_id((message.sender, message.number))

@@ -7,10 +7,11 @@ would cost several times as much here.
 from __future__ import annotations
 
 import traceback
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from random import Random
 from typing import Any
 
+from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.loading.user_code import calls_user_code, format_exception, raise_if_stop
 from precede.checker.core.model_calls import ModelCalls, snapshots
 from precede.checker.core.properties import UserProperty
@@ -23,6 +24,9 @@ Channel = tuple[int, int]
 """(sender, receiver)."""
 MAX_IDLE_ROUNDS = 50
 """A protocol may never become quiescent, as when a token circulates. Waiting ends after so many rounds."""
+DELAYED_ROUNDS = 3
+"""A blocked sender waits so many rounds before the delayed channels move too, which would use up their backlog."""
+CALLS_PER_POLL = 16
 
 
 class Simulator:
@@ -51,6 +55,7 @@ class Simulator:
         """For each receiver and sender, how many of the oldest packets the receiver's current state has refused."""
         self._send_counts = dict.fromkeys(self.processes, 0)
         self._has_internal = type(self.model).internal is not Model.internal
+        self._has_joint = type(self.model).joint is not Model.joint
         self._call_count = 0
 
     def start(self) -> None:
@@ -68,7 +73,7 @@ class Simulator:
         if self._try_send(message):
             return True
         for delayed in (self.delayed, set[Channel]()):
-            for _ in range(3 if delayed else MAX_IDLE_ROUNDS):
+            for _ in range(DELAYED_ROUNDS if delayed else MAX_IDLE_ROUNDS):
                 steps = len(self.schedule)
                 for q in self.processes:
                     while self._receive(q, delayed):
@@ -92,16 +97,49 @@ class Simulator:
         return len(self.schedule) > steps
 
     def drain(self) -> bool:
-        """Release all channels, and run until quiescence or until deliveries cease; return whether all were made."""
+        """Release all channels, and run until quiescence or until deliveries cease; return whether all were made.
+
+        Delivery is violated only at quiescence, or if a global state recurs. A run that merely makes no progress
+        for a long time is cut off without a verdict.
+        """
         self.delayed = set()
-        idle, undelivered = 0, self.monitor.undelivered
-        while idle < (MAX_IDLE_ROUNDS + len(self.monitor.messages) if any(undelivered.values()) else 2):
+        undelivered, idle_rounds = self.monitor.undelivered, 0
+        steps_to: dict[Hashable, int] = {}  # the global states since the last delivery, with the length of the run
+        while idle_rounds < self._patience():
             before = dict(undelivered)
             if not self.advance():
-                self.monitor.on_quiescence()
+                self._check_delivery(loop=None)
                 break
-            idle = idle + 1 if before == undelivered else 0
-        return not any(undelivered.values())
+            if undelivered != before:
+                idle_rounds, steps_to = 0, {}
+                continue
+            idle_rounds += 1
+            if any(undelivered.values()):
+                # In a round, each process takes all that it can and an internal step. So whole rounds are a fair loop.
+                first_visit = steps_to.setdefault(self._global_state(), len(self.schedule))
+                if first_visit < len(self.schedule):
+                    self._check_delivery(loop=first_visit)
+                    break
+        if any(undelivered.values()):
+            return False
+        self._check_delivery(loop=None)  # counts the copies also if the protocol never becomes quiescent
+        return True
+
+    def _patience(self) -> int:
+        """Return for how many rounds without a delivery `drain` goes on."""
+        if any(self.monitor.undelivered.values()):
+            return MAX_IDLE_ROUNDS + len(self.monitor.messages)  # a process may handle one queued message per round
+        return 2  # for the last acknowledgements
+
+    def _check_delivery(self, loop: int | None) -> None:
+        if not self._has_joint:  # the simulator takes no joint steps, and one of them might end the wait
+            self.monitor.check_delivery(loop)
+
+    def _global_state(self) -> Hashable:
+        """Return a value that is equal just for identical process states and channel contents."""
+        queues = (queue for inbox in self._inboxes.values() for queue in inbox.values() if queue)
+        packets = frozenset(tuple(map(freeze_snapshot, queue)) for queue in queues)
+        return tuple(map(freeze_snapshot, self._states.values())), packets
 
     def check_pasts(self) -> None:
         """Check the sampled properties on the current states of the first and the last process."""
@@ -124,7 +162,7 @@ class Simulator:
         self._apply(p, step)
         for packet, receipt in receipts:
             channel = self._inboxes[packet.to][p]
-            del channel[[*map(id, channel)].index(id(packet))]
+            channel[:] = [other for other in channel if other is not packet]
             self._apply(packet.to, receipt)
         return True
 
@@ -147,7 +185,8 @@ class Simulator:
             self.random.shuffle(senders)
         if p in self.reversing and not self._channel_rule.startswith("fifo"):
             for q in senders:
-                # Offering the whole backlog after every delivery would take quadratic time.
+                # Offering the whole backlog after every delivery would take quadratic time. So that is done only for a
+                # short queue, for the longest so far, and now and then; otherwise three packets are tried.
                 size = len(inbox[q])
                 scan_all = size < 6 or size >= self.backlog or size % 32 == 0
                 positions = range(size - 1, 0, -1) if scan_all else (size - 1, self.random.randrange(size), 1)
@@ -156,7 +195,9 @@ class Simulator:
         for q in senders:
             if self._try_receive(q, p, 0):
                 return True
-        for q in senders if self._channel_rule != "fifo-delivery" else ():
+        if self._channel_rule == "fifo-delivery":  # no run offers a packet that is not at the head
+            return False
+        for q in senders:
             if any(self._try_receive(q, p, index) for index in range(refused.get(q, 1), len(inbox[q]))):
                 return True
             refused[q] = len(inbox[q])
@@ -174,8 +215,8 @@ class Simulator:
         alternative = self._choose(steps)
         if copy:
             self.monitor.on_arrival(copy)
-        position = (None, 0) if self.model.direct else (sender, index)
-        self.schedule.append(ReceiveEvent(p, copy.message[:2] if copy else None, alternative, *position))
+        event = ReceiveEvent(p, (copy.message.sender, copy.message.number) if copy else None, alternative)
+        self.schedule.append(event if self.model.direct else event._replace(sender=sender, place=index))
         self._apply(p, steps[alternative])
         return True
 
@@ -215,7 +256,7 @@ class Simulator:
     def _call_for_steps(self, method: str, *arguments: Any) -> Sequence[Step]:
         """Call a method of the model; return its alternative steps, or none if it refuses."""
         self._call_count += 1
-        if self._call_count % 16 == 0:
+        if self._call_count % CALLS_PER_POLL == 0:
             self._poll()
         try:
             answer = self._pure.call(method, *arguments)
@@ -242,7 +283,8 @@ class Simulator:
         if isinstance(error, ModelError):
             return error
         frames = traceback.extract_tb(error.__traceback__)
-        first = next((one for one in frames[1:] if one.filename != snapshots.__file__), frames[-1])
-        frame = [one for one in frames if one.filename == first.filename][-1]
+        # Name the innermost line in the model's own file, not one of precede above it or of a library below it.
+        entry = next((one for one in frames[1:] if one.filename != snapshots.__file__), frames[-1])
+        frame = next(one for one in reversed(frames) if one.filename == entry.filename)
         where = f"{frame.filename}, line {frame.lineno}"
         return ModelError(f"{type(self.model).__name__}.{method} raised {format_exception(error)} ({where})")

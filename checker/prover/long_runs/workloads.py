@@ -10,12 +10,15 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from precede.checker.core.bounds import MAX_SENDS
 from .simulator import Simulator
 
 PROCESSES, MESSAGES, MARGIN = 7, 300, 20
 """The default size of a run, and the number of messages by which a run exceeds a constant of the model."""
 MAX_PROCESSES, MAX_BACKLOG, MAX_STREAM = 128, 1024, 2**16
 """The largest constants of a model that set a number of processes, a backlog, and a number of messages."""
+SECONDS, MESSAGES_PER_SECOND = 0.6, 4000
+"""The processor time for a run of the default size, and the speed for which a longer run gets more time."""
 
 Sends = Iterator[tuple[int, Sequence[int]]]
 """Each sender with its destinations. A unicast goes to the first of them, and a broadcast to all processes."""
@@ -27,34 +30,51 @@ class Workload(NamedTuple):
     name: str
     processes: int
     sends: Callable[[Simulator], Sends]
-    seconds: float = 0.6
+    seconds: float = SECONDS
 
 
 def plan_workloads(constants: Collection[int]) -> list[Workload]:
-    """Return the workloads for a model with these integer constants."""
-    backlog, stream = (max((c for c in constants if c <= top), default=0) + MARGIN for top in (MAX_BACKLOG, MAX_STREAM))
+    """Return the workloads for a model with these integer constants. The simplest is first, for a short trace."""
+
+    def beyond_constants(limit: int) -> int:
+        return max((constant for constant in constants if constant <= limit), default=0) + MARGIN
+
+    backlog, exchanges = beyond_constants(MAX_BACKLOG), beyond_constants(MAX_STREAM)
+    traceable = max(beyond_constants(MAX_SENDS - MARGIN), MESSAGES)
+    long_dialogue = partial(dialogue, messages=max(exchanges, MESSAGES), marks=constants)
     workloads = [
+        Workload("stream", 2, partial(stream, messages=traceable), SECONDS / 3 + traceable / MESSAGES_PER_SECOND),
         Workload("random traffic", PROCESSES, partial(random_traffic, messages=150)),
         Workload("backlog", PROCESSES, partial(burst, messages=MESSAGES)),
-        Workload("dialogue", 3, partial(dialogue, messages=max(stream, MESSAGES), marks=constants), 0.6 + stream / 4e3),
+        Workload("dialogue", 3, long_dialogue, SECONDS + exchanges / MESSAGES_PER_SECOND),
     ]
     if backlog > MESSAGES:
-        workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), 2))
+        workloads.append(Workload("backlog", 3, partial(burst, messages=backlog), seconds=2))
+    # A constant may be a number of processes. Large systems are slow, so try the two smallest, and exceed the largest.
     if sizes := sorted(c for c in constants if PROCESSES - 2 < c <= MAX_PROCESSES):
         for processes in sorted({*sizes[:2], sizes[-1] + 2} - {PROCESSES}):
             workloads.append(Workload("random traffic", processes, partial(random_traffic, messages=40)))
     return workloads
 
 
+def stream(run: Simulator, messages: int) -> Sends:
+    """Send from process 1 to 2, and let the system settle after each message, so that no later one can rescue it."""
+    for _ in range(messages):
+        yield 1, [2]
+        if not run.drain():
+            return
+
+
 def random_traffic(run: Simulator, messages: int) -> Sends:
     """Send at random among the lowest and the highest processes, while a changing set of channels is delayed."""
     random, active = run.random, sorted({*run.processes[:3], *run.processes[-4:]})
     for number in range(messages):
-        if number % 12 == 0:
+        if number % 12 == 0:  # delays last long enough for a causal chain to overtake them
             run.delayed = {(p, q) for p in active for q in active if random.random() < 0.2}
             run.reversing = set(random.sample(active, len(active) - 1))
         sender, *others = random.sample(active, len(active))
-        yield sender, [*others, *run.processes] if number % 16 == 7 else others[: random.randint(1, 3)]
+        is_broadcast = number % 16 == 7  # rare, because broadcasts make most control information obsolete
+        yield sender, [*others, *run.processes] if is_broadcast else others[: random.randint(1, 3)]
         run.advance(random.sample(active, 3))
 
 
@@ -83,7 +103,7 @@ def dialogue(run: Simulator, messages: int, marks: Collection[int]) -> Sends:
     near_constants = {mark + offset for mark in marks for offset in range(-MARGIN, MARGIN)}
     run.reversing = {3}
     for number in range(messages):
-        run.delayed = {(1, 3)} if number % 7 else set()
+        run.delayed = {(1, 3)} if number % 7 else set()  # batches of 7, so that their ends avoid round numbers
         yield 1, [3, 2]
         if number < MESSAGES or number in near_constants:
             if run.load == "unicast":

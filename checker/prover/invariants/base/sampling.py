@@ -18,6 +18,8 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Event, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
 from ...smt.evaluation import Interpretation, Tables
 from ...smt.terms import INT, Term
@@ -155,6 +157,30 @@ def mismatch_error(method: str, state: Any) -> Unsupported:
     )
 
 
+def offer_packet(run: Run, transit: Transit) -> tuple[Step, ...] | None:
+    """Return the steps with which the receiver would take a packet now, wherever the packet is in its channel.
+
+    The formulas are also compared with Python for packets that a FIFO channel holds back. No run makes such a call, so
+    if it raises, that is no fault of the model, and the result is None. Any other call raises ModelError.
+    """
+    packet, state = transit.packet, run.states[transit.packet.to]
+    try:
+        return run.calls.receive(state, packet) if isinstance(packet, Packet) else run.calls.signal(state, packet)
+    except ModelError:
+        if _is_held_back(run, transit):
+            return None
+        raise
+
+
+def _is_held_back(run: Run, transit: Transit) -> bool:
+    """Return whether an older packet of the channel must be received first. On `fifo`, one that waits need not."""
+    channel = run.on_channel(transit.packet.sender, transit.packet.to)
+    older = channel[: transit.index_in(channel)]
+    if run.calls.channel_rule == "fifo":
+        return any(offer_packet(run, one) for one in older)
+    return run.calls.channel_rule == "fifo-delivery" and bool(older)
+
+
 class RandomWalk:
     """One random run. Each step adds its state and copies to the samples, and tests the formulas against Python.
 
@@ -190,10 +216,11 @@ class RandomWalk:
         if not send and not receives:
             return False
         event = send or rng.choices(receives, [self.speed[e.message[0], e.process] for e in receives])[0]
-        p, state, past = self._state_and_past(event.process)
+        p, past = event.process, run.pasts[event.process]
         for transit in run.in_transit.values():
             if transit.packet.to == p and isinstance(transit.packet, Packet) and transit.sent is not None:
-                steps = run.calls.receive(state, transit.packet)
+                if (steps := offer_packet(run, transit)) is None:
+                    continue
                 if not steps or (isinstance(event, ReceiveEvent) and event.message == transit.sent.id):
                     self._compare(algorithm.receive, p, steps, copy=(transit.packet, transit.sent.past))
                 if not steps and transit.sent.past.to(p) <= past.delivered_at(p):

@@ -301,6 +301,18 @@ def checked_steps(
 
     The calls of the COMPARED_RUNS are compared with the formulas. A violation ends the run; `samples` has it.
     """
+    try:
+        yield from _take_random_run(observer, seed, samples, on_progress)
+    except ModelError:
+        # The observer takes a rendezvous in parts, and so reaches states that no run does. The search for a
+        # counterexample and the long runs take it whole, and report the errors that are real.
+        if not observer.is_rendezvous:
+            raise
+
+
+def _take_random_run(
+    observer: Observer, seed: int, samples: Samples, on_progress: Callable[[str], None]
+) -> Iterator[tuple[Observer, StepTaken, int]]:
     run, schedule, compares = observer.run, list[Event](), seed < len(COMPARED_RUNS)
     for p in run.processes if compares else ():
         compare_steps(observer, observer.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
@@ -362,10 +374,9 @@ def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) 
     message = Message(p, run.locals[p].sent + 1, dests)
     calls: list[Any] = [("send", message, run.calls.send(state, message))]
     calls.append(("internal", None, run.calls.internal(p, state)))
-    for transit in (transit for transit in run.in_transit.values() if transit.packet.to == p):
-        packet = transit.packet
-        steps = run.calls.receive(state, packet) if isinstance(packet, Packet) else run.calls.signal(state, packet)
-        calls.append((None, transit, steps))
+    for transit in run.in_transit.values():
+        if transit.packet.to == p and (steps := base.offer_packet(run, transit)) is not None:
+            calls.append((None, transit, steps))
     for name, arg, steps in calls:
         if not steps or arg == (taken.taken or taken.message):
             handler = before.protocol.handler(name) if name else before.find_handler(None, arg)

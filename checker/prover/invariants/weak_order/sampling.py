@@ -339,9 +339,11 @@ class WeakWalk(RandomWalk):
         if isinstance(event, SendEvent):
             message = Message(p, count_by_sender(past).get((p,), 0) + 1, event.dests)
             event = event._replace(alternative=self.rng.randrange(len(run.calls.send(state, message))))
-        for packet, sent, _ in run.in_transit.values():
+        for transit in run.in_transit.values():
+            packet, sent = transit.packet, transit.sent
             if packet.to == p and isinstance(packet, Packet) and sent is not None:
-                steps = run.calls.receive(state, packet)
+                if (steps := base.offer_packet(run, transit)) is None:
+                    continue
                 self.offers.append(Offer(sent, bool(steps), sent.past.to(p) - past.delivered_at(p)))
                 if is_received := isinstance(event, ReceiveEvent) and event.message == sent.id:
                     self.broke_fifo |= not self.offers[-1].in_fifo_order

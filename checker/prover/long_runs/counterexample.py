@@ -1,0 +1,59 @@
+"""Turns a long run that violates a property into a trace, after the reference semantics has confirmed it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import property_name
+from precede.checker.core.result import Counterexample, Schedule, SendEvent
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.violations import LoopMonitor, is_violated_in_state
+from precede.checker.core.trace import Trace, record_trace
+from precede.checker.core.trace.data import MAX_STEPS
+from precede.checker.search.directed.call_cache import CachedCalls
+from precede.checker.support.errors import ConfigurationError
+from .monitor import Violation
+
+MAX_SEMANTIC_STEPS = 20
+"""The longest trace under semantic order, where hashing an explicit causal past takes exponential time."""
+
+
+def record_violation(calls: ModelCalls, processes: int, schedule: Schedule, violation: Violation) -> Trace | None:
+    """Return the trace of a run with so many processes; None if it exceeds the limits of traces, or does not replay."""
+    if len(schedule) > (MAX_SEMANTIC_STEPS if calls.model.semantic else MAX_STEPS):
+        return None
+    sends = sum(isinstance(event, SendEvent) for event in schedule)
+    name = property_name(violation.item)
+    witness = Counterexample(schedule, str(violation), violation.process, violation.message, loop=violation.loop)
+    try:
+        bounds = replace(calls.bounds, processes=processes, sends=max(sends, 1), sends_per_process=None)
+        # A trace lists the waiting packets after every step, so a backlog repeats the same calls many times.
+        cached_calls = CachedCalls(calls.loaded, bounds)
+        if not _ends_in_violation(Run(cached_calls, bounds), schedule, violation):
+            return None
+        return record_trace(cached_calls, bounds, schedule, property=name, witness=witness, source="precede prove")
+    except ConfigurationError:  # too many processes or sends
+        return None
+
+
+def _ends_in_violation(run: Run, schedule: Schedule, violation: Violation) -> bool:
+    """Execute the schedule, and return whether it violates the property as a replay would find.
+
+    The simulator numbers the alternatives of a step as the model returns them, and the reference semantics only the
+    distinct ones. So the same schedule can mean another run here.
+    """
+    stem = schedule[: violation.loop]
+    last_step = None
+    for event in stem:
+        last_step = run.take(event)
+    if not isinstance(violation.item, str):
+        return True  # a replay does not evaluate the user's own properties
+    if violation.loop is not None:
+        loop = LoopMonitor(violation.item)
+        loop.observe(run, None)
+        for event in schedule[violation.loop :]:
+            loop.observe(run, run.take(event))
+        return loop.is_fair_violation(run)
+    is_wrong_delivery = last_step is not None and violation.item in last_step.wrong
+    return is_wrong_delivery or bool(is_violated_in_state(run, violation.item))

@@ -1,0 +1,48 @@
+"""Tests that the prover reports an exception only of a call that some run makes.
+
+The models assert what their channel promises: that a packet is not offered before an older one that could be received.
+"""
+
+from pathlib import Path
+
+import pytest
+
+from precede import prove
+from precede.checker.core.problem_options import build_problem
+from precede.checker.prover.invariants.strategies import choose_strategies
+from precede.checker.prover.long_runs import run_long
+from precede.checker.support.errors import ModelError
+
+FILE = Path(__file__).parent.parent / "cases" / "prove" / "fifo_order.py"
+IN_ORDER, NOT_DIRECT, NEVER_WAITS = (f"{FILE}:{name}" for name in ("InOrder", "NotDirect", "NeverWaits"))
+
+
+def sample(model, **options):
+    """Take the random runs of the last strategy for a model."""
+    *_, strategy = choose_strategies(build_problem(model, **options), (), lambda text: None)
+    return strategy.sample_runs()
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(("model", "properties"), [(IN_ORDER, ()), (NOT_DIRECT, ()), (NEVER_WAITS, ["Delivery"])])
+def test_sampled_runs_ignore_a_packet_that_the_channel_holds_back(model, properties):
+    samples = sample(model, properties=properties)
+    assert samples.calls > 100 and not samples.violations
+
+
+@pytest.mark.parametrize("channel", ["fifo", "unordered"])
+def test_sampled_runs_report_a_call_that_the_channel_allows(channel):
+    with pytest.raises(ModelError, match="the channel is FIFO"):
+        sample(IN_ORDER, channel=channel)
+
+
+@pytest.mark.parametrize("model", [IN_ORDER, pytest.param(NEVER_WAITS, marks=pytest.mark.sweep)])
+def test_long_runs_offer_only_what_the_channel_allows(model):
+    problem = build_problem(model)
+    found = run_long(problem.calls, problem.properties, effort=0.2)
+    assert found.violation is None and max(run.backlog for run in found.runs) > 10
+
+
+@pytest.mark.sweep
+def test_a_model_that_asserts_fifo_order_is_proved():
+    assert prove(IN_ORDER, seeds=1).proved
