@@ -23,7 +23,7 @@ from gc import get_referents
 from itertools import chain
 from pickle import PicklingError
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, MemberDescriptorType, ModuleType, NoneType
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from .bytecode import is_assigned_once
 
@@ -33,12 +33,14 @@ MAX_CACHED = 1 << 10
 """The cache of canonical forms is emptied when it has this many entries."""
 
 MAX_CACHED_SNAPSHOTS, MAX_RECENT_FORMS = 1 << 13, 64
+"""The same for the caches of `freeze_snapshot` and `remember_form`."""
 
 ATOMIC_TYPES = frozenset({int, str, bytes, NoneType})
 """The types whose values are their own canonical form."""
 
 _PLAIN = ATOMIC_TYPES | {tuple, frozenset}
 _sets_or_plain = set(_PLAIN)
+"""These types, and the classes that are `identified_as_frozenset`."""
 _all_plain, _all_sets_or_plain = _PLAIN.issuperset, _sets_or_plain.issuperset
 
 
@@ -78,6 +80,8 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
     The order of a dict counts, and that of a set does not. All attributes of an object count, except the results of
     `cached_property` in an immutable one. It counts whether two mutable parts are one object. Floats count by their
     bits. Classes, global functions and enum members stand for themselves. Raises RecursionError for a cyclic value.
+
+    `_mutables`, if given, collects the mutable objects in `value`; the caller must then look for aliases itself.
     """
     global _changeable_count
     value_type = type(value)
@@ -88,10 +92,10 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
     address = id(value)
     cached = _form_cache.get(address) or (_mutables is None and _recent_forms.get(address))
     if cached:
-        return cached[0]
+        return cached[0]  # an entry is (form, value)
     changeable_before = _changeable_count
     if value_type is tuple or value_type is frozenset:
-        shape, parts = None, value
+        shape, parts = None, value  # their forms need no shape
     else:
         shape = _shapes.get(value_type) or shape_of(value_type)
         if shape is _REFERENCE:
@@ -108,28 +112,48 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
                 if shape.is_mutable and _mutables is not None:
                     _mutables.append(value)
             parts = shape.split(value)
-    level = parts
-    # Most values are their own form; this finds out with one pass in C per level.
-    while _all_plain(map(type, level)) or (_all_sets_or_plain(map(type, level)) and (level := _plain_sets(level))):
-        level = get_referents(*level)
-        if not level:
-            form = parts
-            break
+    if _are_own_forms(parts):
+        form = parts
     else:
         found = [] if _mutables is None else _mutables
         form = tuple([part if type(part) in ATOMIC_TYPES else freeze(part, found) for part in parts])
-        if _mutables is None and len(found) > 1 and len(set(map(id, found))) < len(found):
+        if _mutables is None and len(found) > 1 and _has_repeated_object(found):
             return _freeze_with_aliases(value, {})
         if value_type is frozenset:
-            items = frozenset(form)
-            form = items if len(items) == len(form) else (_MULTISET, frozenset(Counter(form).items()))
+            form = _form_of_set(form)
     if shape is not None:
         form = (shape, *form)
-    if changeable_before == _changeable_count:
+    if changeable_before == _changeable_count:  # nothing in the value can change, so its form stays valid
         if len(_form_cache) >= MAX_CACHED:
             _form_cache.clear()
         _form_cache[address] = form, value
     return form  # type: ignore[no-any-return]
+
+
+def _are_own_forms(parts: Any) -> bool:
+    """Return whether `parts` hold only atoms, tuples and frozensets at every depth, as most values do.
+
+    It takes one pass in C for each level of nesting: `get_referents` lists the items of all containers of a level.
+    """
+    level = parts
+    while True:
+        if not _all_plain(map(type, level)):
+            if not _all_sets_or_plain(map(type, level)):
+                return False
+            level = _plain_sets(level)
+        level = get_referents(*level)
+        if not level:
+            return True
+
+
+def _has_repeated_object(objects: list[Any]) -> bool:
+    return len(set(map(id, objects))) < len(objects)
+
+
+def _form_of_set(item_forms: tuple[Hashable, ...]) -> Hashable:
+    """Return the form of a frozenset. Items that are identical but not equal, such as two NaNs, are counted."""
+    distinct = frozenset(item_forms)
+    return distinct if len(distinct) == len(item_forms) else (_MULTISET, frozenset(Counter(item_forms).items()))
 
 
 def freeze_snapshot(value: Any) -> Hashable:
@@ -156,7 +180,8 @@ def clear_form_cache() -> None:
 def _freeze_with_aliases(value: Any, numbers: dict[int, tuple[int, Any]]) -> Hashable:
     """Return the form of a value that holds a mutable object twice. `numbers` numbers the objects frozen so far."""
     if id(value) in numbers:
-        return _ALIAS, numbers[id(value)][0]
+        number, _ = numbers[id(value)]
+        return _ALIAS, number
     found: list[Any] = []
     form = freeze(value, found)
     if not found:
@@ -174,12 +199,20 @@ def _freeze_with_aliases(value: Any, numbers: dict[int, tuple[int, Any]]) -> Has
     return form
 
 
-def count_changeable(value: Any) -> tuple[int, int]:
-    """Count the mutable objects in `value`, and those that are immutable by declaration only."""
+class ChangeableCounts(NamedTuple):
+    """The numbers of objects in a value that Python allows to change."""
+
+    mutable: int
+    declared_immutable: int
+    """Those that are immutable by declaration only, such as frozen dataclasses."""
+
+
+def count_changeable(value: Any) -> ChangeableCounts:
+    """Count the objects in `value` that could change."""
     found: list[Any] = []
     before = _changeable_count
     freeze(value, found)
-    return len(found), _changeable_count - before - len(found)
+    return ChangeableCounts(len(found), _changeable_count - before - len(found))
 
 
 def _plain_sets(parts: Iterable[Any]) -> list[Any]:
@@ -328,12 +361,13 @@ def _derive_shape(value_type: type) -> Shape:
     cached_names = {name for name, member in members if isinstance(member, cached_property)}
 
     def split(value: Any) -> Sequence[Any]:
+        """Return the attributes' names as one string, their values, and the contents of the built-in base."""
         attributes = value.__dict__ if has_dict else {}
         if slots:
             attributes = attributes | _slot_values(value, slots)
         if cached_names and not is_mutable:
             lasting = {name: part for name, part in attributes.items() if name not in cached_names}
-            if not count_changeable((*lasting.values(), *contents(value)))[0]:  # else the result may be out of date
+            if not count_changeable((*lasting.values(), *contents(value))).mutable:  # else it may be out of date
                 attributes = lasting
         return ("\0".join(attributes), *attributes.values(), *contents(value))
 
@@ -411,9 +445,11 @@ def _reduce(value: Any) -> Sequence[Any]:
         return (_Opaque(value),)
     if isinstance(reduced, str):  # the name of a global
         return (_Reference(value),)
-    if any(part is not None for part in reduced[3:]):
+    if any(part is not None for part in reduced[3:]):  # iterators over its items, which `_rebuild` does not support
         return (_Opaque(value),)
-    return (_Opaque(reduced[0]), *reduced[1:3], None)[:3]
+    create, arguments = reduced[:2]
+    state = reduced[2] if len(reduced) > 2 else None
+    return _Opaque(create), arguments, state
 
 
 def _rebuild(parts: Sequence[Any]) -> Any:
@@ -431,8 +467,10 @@ def _pairs(parts: Sequence[Any]) -> Iterable[tuple[Any, Any]]:
 
 
 _IMMUTABLE_TYPE = 1 << 8
+"""CPython's Py_TPFLAGS_IMMUTABLETYPE, which only classes written in C have."""
 _flatten = chain.from_iterable
 _items: Callable[[Any], tuple[Any, ...]] = ().__add__
+"""Returns the items of a tuple as a plain tuple, without running any method of a subclass."""
 _BUILTIN_CONVERTERS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[Any], Sequence[Any]]]] = {
     object: (lambda value: (), tuple),
     bool: (lambda value: (int(value),), tuple),

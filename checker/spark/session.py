@@ -20,6 +20,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from precede.checker.core.model_calls.full_checks import FULL_CHECKS_VARIABLE, checks_every_call
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.java import find_java
 from precede.checker.support.signals import keep_interrupt_handlers
@@ -255,6 +256,8 @@ def _default_settings(job: str, master: str, memory: int, scratch: Path) -> dict
         "spark.driver.memory": megabytes,
         "spark.executor.memory": megabytes,
     }
+    if checks_every_call():  # a cluster's workers do not inherit the environment
+        settings[f"spark.executorEnv.{FULL_CHECKS_VARIABLE}"] = "1"
     if master.startswith("local") or LOOPBACK_MASTER.fullmatch(master):
         settings |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
     if master.startswith("local"):

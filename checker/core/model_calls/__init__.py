@@ -38,6 +38,7 @@ from .code_analysis.order_probes import OTHER_ORDER, seen
 from .code_analysis.reachable import NotAnalysable
 from .code_analysis.single_calls import SingleCaller, VariableChanged, remove_patch
 from .contract import ContractChecker
+from .full_checks import checks_every_call
 from .hidden_state import Call, HiddenStateDetector, find_label_owners
 from .set_order import (
     CANONICAL,
@@ -89,8 +90,9 @@ class ModelCalls(ContractChecker):
         self._no_marks = bytes(len(self._marks))
         self._mark_counts: dict[bytes, int] = {}
         self._call_count = 0
-        self._checked_until = FULLY_CHECKED_CALLS if loaded.built_in else math.inf
-        self._is_analysed = loaded.built_in
+        is_sampled = not checks_every_call()
+        self._checked_until = FULLY_CHECKED_CALLS if loaded.built_in and is_sampled else math.inf
+        self._awaits_analysis = is_sampled and not loaded.built_in
         self._single: SingleCaller | None = None
         self._calls_with_sets = self._random_calls = 0
         self._fills_dict_from_set: str | None = None
@@ -254,7 +256,7 @@ class ModelCalls(ContractChecker):
 
     @property
     def repeats_all_calls(self) -> bool:
-        """Whether every call is checked in full: so far, or because the model's code cannot be analysed."""
+        """Whether every call is checked in full: so far, on request, or because the code cannot be analysed."""
         return self._checked_until == math.inf
 
     @property
@@ -330,7 +332,7 @@ class ModelCalls(ContractChecker):
             validated = validate(result, *arguments)
             flags = bytes(marks)
             counts[flags] = counts.get(flags, 0) + 1
-            if single and seen[0] and (seen[0] != OTHER_ORDER or self._fills_dict_from_set):
+            if single and seen.bits and (seen.bits != OTHER_ORDER or self._fills_dict_from_set):
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
                 marks[:] = flags
             return validated
@@ -380,7 +382,7 @@ class ModelCalls(ContractChecker):
             self._require_any_dict_order(call)
         if self._hidden_state and (dependent := self._hidden_state.find_dependent_call(call)):
             raise self._nondeterminism_error(dependent.method)
-        if self._call_count >= FULLY_CHECKED_CALLS and not self._is_analysed:
+        if self._call_count >= FULLY_CHECKED_CALLS and self._awaits_analysis:
             self._begin_single_calls()
         self._marks[:] = marks
         return result
@@ -393,7 +395,7 @@ class ModelCalls(ContractChecker):
 
     def _begin_single_calls(self) -> None:
         """Analyse the code of a user's model. Unless that shows repetitions to be needless, keep checking in full."""
-        self._is_analysed = True
+        self._awaits_analysis = False
         if self._hidden_state and self._hidden_state.is_unchanged():
             with suppress(NotAnalysable, RecursionError):
                 self._single, self._checked_until = SingleCaller(self._pure), 0

@@ -16,6 +16,7 @@ from precede.checker.support.errors import ImpureModel, ModelError
 from precede.models import Joint, Model, Step
 from ..external import ExternalProgram
 from ..identity import freeze, is_opaque, pinned, shape_of
+from .full_checks import checks_every_call
 from .hidden_state import find_variables
 from .values import CannotCopy, copy_value, find_defect, is_plain
 
@@ -45,6 +46,7 @@ class PureModel:
         self.is_mutable = False
         self._is_trusted = is_trusted(model)
         self._results = 0
+        self._inspection_interval = 1 if checks_every_call() else INSPECTION_INTERVAL
         self._held: dict[int, tuple[str, Any, Hashable]] = {}
         """The model's variables that a state or packet holds: name, object and the form of its contents."""
         if len(_variables) >= MAX_REMEMBERED_MODELS:
@@ -61,7 +63,7 @@ class PureModel:
         """
         if self._is_trusted:
             return getattr(self.model, method)(*arguments)
-        is_due = self._results < INSPECTED_CALLS or self._results % INSPECTION_INTERVAL == 0
+        is_due = self._results < INSPECTED_CALLS or self._results % self._inspection_interval == 0
         result = self.evaluate(method, arguments, is_due)
         self._results += result is not None
         return result
@@ -102,10 +104,10 @@ class PureModel:
         step = _normalise_step(method, step)
         if not self.is_mutable and is_plain(step):
             return step
-        state, packets, delivered = step[:3]
+        packets = step.packets
         if isinstance(packets, tuple):
             packets = tuple([self.snapshot(method, packet, "packet") for packet in packets])
-        return Step(self.snapshot(method, state, "state"), packets, delivered, *step[3:])
+        return Step(self.snapshot(method, step.state, "state"), packets, step.delivered, step.depends_on, step.name)
 
     def snapshot(self, method: str, value: Any, name: str) -> Any:
         """Return a snapshot of a result of `method`, which is called `name`: "state" or "packet"."""
@@ -130,7 +132,7 @@ class PureModel:
             parts = tuple(shape_of(type(value)).split(value))
             if is_opaque(parts):
                 return False
-            self._held[address] = name, value, None
+            self._held[address] = name, value, None  # for now, in case the object holds itself
             try:
                 copy_value(parts, self._is_variable)
             except CannotCopy:
@@ -168,7 +170,7 @@ def _normalise_step(method: str, step: Any) -> Any:
     if not isinstance(step, Step) or (type(step.packets) is tuple and type(step.delivered) is tuple):
         return step
     delivered = frozenset(step.delivered) if isinstance(step.delivered, set | frozenset) else _as_tuple(step.delivered)
-    return Step(step.state, _as_tuple(step.packets), delivered, *step[3:])
+    return Step(step.state, _as_tuple(step.packets), delivered, step.depends_on, step.name)
 
 
 def _as_tuple(items: Any) -> Any:

@@ -2,7 +2,7 @@
 
 "Holds" trusts this analysis, and it replaces the `__code__` of the user's functions while they run. It is therefore
 frozen: it gets corrections, but learns no further construct. What it cannot judge raises `NotAnalysable`, and all calls
-of that model then get full checks.
+of that model then get full checks. So do all calls with PRECEDE_FULL_CHECKS=1, which leaves this package unused.
 
 - `reachable` finds the code and the data that the model can reach, and refuses what may be nondeterministic.
 - `effects` decides what that code may change, and which of its loops hide the order of their items.

@@ -1,7 +1,7 @@
 """Functions that rewritten model code calls to record whether a call could see the iteration order of a set.
 
 `probe_insertion` puts them around every value whose order is used. They return what the original code would compute,
-and set bits in `seen[0]`. The order of a *loose* value was decided by that of a set: a dict, generator or `LooseList`
+and set bits in `seen.bits`. The order of a *loose* value was decided by that of a set: a dict, generator or `LooseList`
 that was filled from one, by code that does not otherwise depend on the order.
 """
 
@@ -24,8 +24,19 @@ SET_ORDER, ADDRESS, LOOSE_MADE, OTHER_ORDER = 1, 2, 4, 8
 """The bits: the order of a set was used; an address may have been used; a loose value was made; the order of a value
 was used that would be loose if there were one."""
 
-seen = [0, 0]
-"""The bits of this call, and those that count only once it leaves a loop early."""
+
+class Observations:
+    """What the probes have recorded in the running call."""
+
+    __slots__ = ("bits", "bits_if_left_early")
+
+    def __init__(self) -> None:
+        self.bits = 0
+        self.bits_if_left_early = 0
+        """Those that count only once the call leaves a loop early."""
+
+
+seen = Observations()
 
 TEXT_CALLS = ("ascii", "format", "format_map", "print", "repr", "str")
 UNORDERED_METHODS = SET_METHODS | {"difference_update", "intersection_update", "symmetric_difference_update"}
@@ -57,16 +68,16 @@ def ordered(value: Any) -> Any:
         pass
     elif kind in _LOOSE_TYPES:
         if len(value) > 1:
-            seen[0] |= OTHER_ORDER
+            seen.bits |= OTHER_ORDER
     elif isinstance(value, _SETS):
-        if len(value) > 1:
-            seen[0] |= SET_ORDER if _all_atomic(map(type, value)) else SET_ORDER | ADDRESS
+        if len(value) > 1:  # other items than atoms may hash by their address
+            seen.bits |= SET_ORDER if _all_atomic(map(type, value)) else SET_ORDER | ADDRESS
     elif isinstance(value, tuple | list | deque):
         _ordered_types.add(kind)
     elif callable(value):
         called(value)
     else:
-        seen[0] |= OTHER_ORDER
+        seen.bits |= OTHER_ORDER
     return value
 
 
@@ -83,16 +94,17 @@ def ordered_dests(owner: Any) -> Any:
 def loose(value: Any) -> Any:
     """Record that a loose value is filled in the order of `value`."""
     if type(value) is not dict and isinstance(value, _SETS) and len(value) > 1:
-        seen[0] |= LOOSE_MADE
+        seen.bits |= LOOSE_MADE
     return value
 
 
 def skippable(value: Any) -> Any:
     """Record that a loop over `value` shows its order if it is left early: a skipped item might raise an exception."""
     if type(value) not in _ordered_types:
-        before, seen[0] = seen[0], 0
+        before, seen.bits = seen.bits, 0
         ordered(value)
-        seen[:] = before, seen[0] | seen[1]
+        seen.bits_if_left_early |= seen.bits
+        seen.bits = before
     return value
 
 
@@ -103,7 +115,7 @@ def skippable_loose(value: Any) -> Any:
 
 def left_early(result: Any = True) -> Any:
     """Record that a loop is left early, and return `result`."""
-    seen[0] |= seen[1]
+    seen.bits |= seen.bits_if_left_early
     return result
 
 
@@ -118,7 +130,7 @@ def if_set(value: Any) -> Any:
 def called(function: Any) -> Any:
     """Record a call of a function that is known only now. Those of the model have probes of their own."""
     if not hides_order(function):
-        seen[0] |= SET_ORDER | ADDRESS * (getattr(function, "__name__", "") in TEXT_CALLS)
+        seen.bits |= SET_ORDER | ADDRESS if getattr(function, "__name__", "") in TEXT_CALLS else SET_ORDER
     return function
 
 
@@ -137,12 +149,13 @@ def hides_order(function: Any) -> bool:
 
 
 _own_namespaces: dict[int, dict[str, Any]] = {}
+"""The globals of the model's functions that were seen so far, by address."""
 
 
 def shown(value: Any) -> Any:
     """Record that the text or the identity of `value` is used, which may show a set inside it or its address."""
     if type(value) not in SCALAR_TYPES and not isinstance(value, Enum):
-        seen[0] |= SET_ORDER | ADDRESS
+        seen.bits |= SET_ORDER | ADDRESS
     return value
 
 
@@ -157,7 +170,7 @@ def build_dict(source: Any) -> dict[Any, Any]:
     """Return `dict(source)`. The order of the pairs matters if two have the same key. A pair may be a set."""
     if type(source) is frozenset or type(source) is set:
         result = dict(source)
-        seen[0] |= LOOSE_MADE if len(result) == len(source) and _no_sets(map(type, source)) else SET_ORDER
+        seen.bits |= LOOSE_MADE if len(result) == len(source) and _no_sets(map(type, source)) else SET_ORDER
         return result
     if type(source) is not dict:
         source = ordered(source) if hasattr(source, "keys") else all_ordered(source)
@@ -168,7 +181,7 @@ def build_dict_from_loose(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
     """Return the dict of a comprehension's pairs, whose order may be loose."""
     result = dict(pairs)
     if len(result) != len(pairs):
-        seen[0] |= OTHER_ORDER
+        seen.bits |= OTHER_ORDER
     return result
 
 

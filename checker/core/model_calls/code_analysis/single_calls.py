@@ -31,6 +31,8 @@ from .reachable import NotAnalysable, ReachableObjects, is_frozen_dataclass
 
 MAX_WATCHED_ITEMS = 5000
 """Comparing larger variables after each call would cost more than repeating the call."""
+FEW_ITEMS = 100
+"""Variables with fewer items are compared even if the code seems to change nothing: that costs next to nothing."""
 
 
 class VariableChanged(Exception):
@@ -85,25 +87,13 @@ class SingleCaller:
         self._pure, self._model = pure, pure.model
         reachable = ReachableObjects(pure.model)
         effects = Effects(reachable)
-        may_change = effects.changes_values or effects.has_default_dicts
-        if may_change and any(function.cache_info().maxsize is not None for function in reachable.caches):
-            raise NotAnalysable("a bounded cache, whose results the model may change")
-        self._caches = [*map(cache_table, reachable.caches)] if may_change else []
-        self._cache_sizes = [0] * len(self._caches)
         value_classes = [cls for cls in reachable.classes if not issubclass(cls, Model | Enum | type)]
-        for cls in value_classes if effects.assigns_attributes else ():
-            if shape_of(cls).may_change and not shape_of(cls).is_mutable and not is_frozen_dataclass(cls):
-                raise NotAnalysable(f"{cls.__name__}, which is not copied but can have attributes")
-        is_small = sum(map(len, reachable.containers)) < 100
-        self._live = [*reachable.containers] if may_change or is_small else []
-        self._dicts = [value for value in self._live if isinstance(value, dict)]
-        self._saved = [*map(copy, self._live)]
-        self._saved_keys = [*map(list, self._dicts)]
         if effects.assigns_attributes:
-            self._live += reachable.namespaces.values()
-            self._saved += map(dict, reachable.namespaces.values())
-        if sum(map(len, self._saved)) > MAX_WATCHED_ITEMS:
-            raise NotAnalysable("large variables")
+            _require_no_assignable_constants(value_classes)
+        may_change = effects.changes_values or effects.has_default_dicts
+        self._caches = _find_cache_tables(reachable) if may_change else []
+        self._cache_sizes = [0] * len(self._caches)
+        self._save_variables(reachable, may_change, effects.assigns_attributes)
         self._prints = any(function is print for function in reachable.library)
         frozen = [shape_of(cls) for cls in value_classes if is_frozen_dataclass(cls)]
         codes = compile_with_probes(reachable, effects)
@@ -121,11 +111,24 @@ class SingleCaller:
         self._copiers: dict[int, tuple[Callable[[Any], Any], Any]] = {}
         """These two classify recent arguments by address. They hold the value, so that its address stays taken."""
 
+    def _save_variables(self, reachable: ReachableObjects, may_change: bool, assigns_attributes: bool) -> None:
+        """Choose the variables to compare after each call (`_live`), and keep copies of them (`_saved`)."""
+        is_small = sum(map(len, reachable.containers)) < FEW_ITEMS
+        self._live = [*reachable.containers] if may_change or is_small else []
+        self._saved = [*map(copy, self._live)]
+        self._dicts = [value for value in self._live if isinstance(value, dict)]
+        self._saved_keys = [*map(list, self._dicts)]  # `==` ignores the order of a dict
+        if assigns_attributes:
+            self._live += reachable.namespaces.values()
+            self._saved += map(dict, reachable.namespaces.values())
+        if sum(map(len, self._saved)) > MAX_WATCHED_ITEMS:
+            raise NotAnalysable("large variables")
+
     def evaluate(self, method: str, arguments: tuple[Any, ...]) -> Any:
         """Return the result of one call. Raises VariableChanged, and whatever the model raises."""
         if Patch.applied is not self._patch:
             self._patch.apply()
-        seen[0] = seen[1] = 0
+        seen.bits = seen.bits_if_left_early = 0
         for value in arguments:
             if id(value) not in self._immutable and type(value) is not Message:
                 arguments = (self._copy_each(*arguments),) if method == "joint" else self._copy_each(arguments)
@@ -149,27 +152,29 @@ class SingleCaller:
         """Raise VariableChanged if a cache has a new result that later calls could change."""
         for table, size in zip(self._caches, self._cache_sizes, strict=True):
             new = islice(reversed(table.values()), len(table) - size if len(table) >= size else None)
-            if not all(is_plain(result) or not count_changeable(result)[0] for result in new):
+            if not all(is_plain(result) or not count_changeable(result).mutable for result in new):
                 raise VariableChanged
         self._cache_sizes = [*map(len, self._caches)]
 
     def may_depend_on_sets(self) -> bool:
         """Return whether the last call has used the order of a set, or may have returned a dict in such an order."""
-        return bool(seen[0] & SET_ORDER or (seen[0] & LOOSE_MADE and (seen[0] & OTHER_ORDER or self._pure.is_mutable)))
+        may_show_loose_value = seen.bits & OTHER_ORDER or self._pure.is_mutable
+        return bool(seen.bits & SET_ORDER or (seen.bits & LOOSE_MADE and may_show_loose_value))
 
     def may_depend_on_dicts(self) -> bool:
         """Return whether the last call may have used the order of a dict."""
-        return bool(seen[0] & (SET_ORDER | OTHER_ORDER))
+        return bool(seen.bits & (SET_ORDER | OTHER_ORDER))
 
     def may_depend_on_addresses(self) -> bool:
         """Return whether the last call may have used the address or the identity of an object."""
-        return bool(seen[0] & ADDRESS)
+        return bool(seen.bits & ADDRESS)
 
     def _copy_each(self, values: tuple[Any, ...]) -> tuple[Any, ...]:
         copies = []
         for value in values:
             if entry := self._copiers.get(id(value)):
-                value = entry[0](value)
+                copier, _ = entry
+                value = copier(value)
             elif id(value) not in self._immutable and type(value) is not Message:
                 value = self._copy_new(value)
             copies.append(value)
@@ -181,11 +186,15 @@ class SingleCaller:
             self._immutable.clear()
             self._copiers.clear()
         match = self._layouts.match(value) if self._pure.is_mutable else None
-        if match is None and (is_plain(value) or not count_changeable(value)[0]):
+        if match is None and (is_plain(value) or not count_changeable(value).mutable):
             self._immutable[id(value)] = value
             return value
         self._pure.is_mutable = True
-        copier, _ = self._copiers[id(value)] = match[0].copy if match else copy_value, value
+        copier: Callable[[Any], Any] = copy_value
+        if match:
+            layout, _ = match
+            copier = layout.copy
+        self._copiers[id(value)] = copier, value
         return copier(value)
 
     def _snapshot_result(self, method: str, result: Any) -> Any:
@@ -230,8 +239,25 @@ class SingleCaller:
         if (match := self._layouts.match(value)) is None:
             return value if is_plain(value) else self._pure.snapshot(method, value, name)
         self._pure.is_mutable = True
-        remember_form(snapshot := value if is_unreachable else match[0].copy(value), match[1])
+        layout, form = match
+        snapshot = value if is_unreachable else layout.copy(value)
+        remember_form(snapshot, form)
         return snapshot
+
+
+def _require_no_assignable_constants(value_classes: list[type]) -> None:
+    """Raise NotAnalysable for a class whose values are taken for immutable, but accept assignments to attributes."""
+    for cls in value_classes:
+        shape = shape_of(cls)
+        if shape.may_change and not shape.is_mutable and not is_frozen_dataclass(cls):
+            raise NotAnalysable(f"{cls.__name__}, which is not copied but can have attributes")
+
+
+def _find_cache_tables(reachable: ReachableObjects) -> list[Any]:
+    """Return the tables of the model's `functools` caches. Raises NotAnalysable if a table may drop entries."""
+    if any(function.cache_info().maxsize is not None for function in reachable.caches):
+        raise NotAnalysable("a bounded cache, whose results the model may change")
+    return [*map(cache_table, reachable.caches)]
 
 
 def _hashes_all_parts(cls: type) -> bool:
@@ -244,7 +270,8 @@ def _is_hashable_step(step: Step) -> bool:
         hash(step)
     except TypeError:
         return False
-    return type(step[1]) is tuple and type(step[2]) is tuple
+    return type(step.packets) is tuple and type(step.delivered) is tuple
 
 
 _new_tuple = tuple.__new__
+"""Builds a named tuple without the Python code of its constructor."""
