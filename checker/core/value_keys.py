@@ -32,8 +32,9 @@ _all_simple = frozenset({int, str, bool, NoneType, tuple, frozenset}).issuperset
 _HARMLESS_BYTES = bytes(set(range(256)) - set(b"sfgxy[{<.:Sc"))
 """All but the codes with which `marshal` begins a value that is not its own tree. They also occur in ints and text."""
 _TAGGED_HEAD = len(marshal.dumps((1j,), MARSHAL_VERSION))
+"""The number of bytes of a tagged tree before its first part."""
 
-_FLAT, _NESTED = 1, 2
+_NO_SHORTCUT, _FLAT, _NESTED = 0, 1, 2
 """Shortcuts to the tree of a named tuple: its fields are their own trees, or are named tuples of such fields."""
 
 
@@ -52,10 +53,13 @@ class KeyCodec:
         self.table: list[Any] = []
         self._tags: dict[Hashable, complex] = {}
         self._tuple_tags: dict[type, complex] = {}
+        """The tags of the named tuples."""
         self._shortcuts: dict[type, int] = {tuple: _FLAT, frozenset: _FLAT, int: _FLAT}
+        """For each type, how `encode` guesses the tree of its values."""
         self._is_closed = False
         self._max_cached = 1 << 62
         self._keys: set[bytes] = set()
+        """The guesses that have turned out to be keys."""
         self._keys_by_form: dict[Hashable, bytes] = {}
         self._trees: dict[Hashable, Any] = {}
         self._values: dict[bytes, Any] = {}
@@ -69,7 +73,12 @@ class KeyCodec:
         self._keys, self._keys_by_form = set(), {}
 
     def encode(self, value: Any) -> bytes:
-        """Return the key of a value."""
+        """Return the key of a value.
+
+        Building the tree from the canonical form is slow, so this first *guesses* it from the shortcut of the value's
+        type. A guess counts if its bytes show it to be right, or if the slow way has once given the same key. After a
+        wrong guess, the type gets the next shortcut, and finally none.
+        """
         kind, guess = type(value), None
         if shortcut := self._shortcuts.get(kind):
             tags = self._tuple_tags
@@ -98,16 +107,18 @@ class KeyCodec:
         if key == guess:
             self._remember(key)
         elif shortcut:
-            self._shortcuts[kind] = _NESTED if shortcut == _FLAT and kind in self._tuple_tags else 0
+            self._shortcuts[kind] = _NESTED if shortcut == _FLAT and kind in self._tuple_tags else _NO_SHORTCUT
         return key
 
     def _remember(self, key: bytes) -> bytes:
-        if len(self._keys) >= 8 * self._max_cached:
+        if len(self._keys) >= 8 * self._max_cached:  # a key is much smaller than the entries of the other caches
             self._keys.clear()
         self._keys.add(key)
         return key
 
     def _build_tree(self, form: Any) -> Any:
+        """Return the tree of a canonical form. A tuple or set that holds a tagged tree is tagged too, so that `decode`
+        need not look inside the others."""
         kind = type(form)
         if kind is not tuple:
             if kind is bytes:
@@ -141,6 +152,7 @@ class KeyCodec:
         return trees
 
     def _tag(self, entry: Any) -> complex:
+        """Return the tag of a shape or of a constant's form, and add it to the table if it is new."""
         if (tag := self._tags.get(entry)) is not None:
             return tag
         if self._is_closed:
@@ -171,6 +183,7 @@ class KeyCodec:
         return value
 
     def _build_value(self, tree: Any, mutables: list[Any]) -> Any:
+        """Build the value of a tagged tree. `mutables` lists the objects built so far, to which aliases refer."""
         entry = self.table[int(tree[0].real)]
         if type(entry) is not Shape:
             return thaw(entry)
@@ -186,10 +199,13 @@ class KeyCodec:
 
     def export_table(self) -> list[tuple[str, Any]]:
         """Return the table as classes and constants, to be pickled together with the model."""
-        entries = []
+        entries: list[tuple[str, Any]] = []
         for entry in self.table[len(_FIXED) :]:
-            value = entry.kind if type(entry) is Shape else thaw(entry)
-            entries.append(("class" if type(entry) is Shape else "pinned" if id(value) in pinned else "value", value))
+            if type(entry) is Shape:
+                entries.append(("class", entry.kind))
+                continue
+            value = thaw(entry)
+            entries.append(("pinned" if id(value) in pinned else "value", value))
         return entries
 
     def import_table(self, entries: list[tuple[str, Any]]) -> None:

@@ -191,6 +191,7 @@ class ChildProcess:
             how = f"signal {signal.Signals(-code).name}"
         self._read_stderr()
         lines = [line for line in self._stderr_tail.splitlines() if line.strip()]
+        # The last unindented line that names an error is the cause in the stack traces of most languages.
         causes = [line for line in lines if re.match(rb"(?i)(?!\s).*(error|exception|panic)", line)] or lines
         if causes:
             advice = f"its standard error says '{excerpt(causes[-1], 200)}'"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from precede.checker.support import portable
 from .child import ChildProcess, ProgramExited
@@ -32,12 +33,19 @@ ReplyHandler = Callable[[Request, bytes], object]
 _NO_SCRIPT: tuple[bytes, list[bytes]] = b"", []
 
 
+class _Pending(NamedTuple):
+    """A request that was written, and the original replies to the inputs that precede it."""
+
+    request: Request
+    earlier_replies: list[bytes]
+
+
 class _Instance:
     """One instance of the program, with its pending and its answered requests."""
 
     def __init__(self, child: ChildProcess) -> None:
         self.child = child
-        self.pending: deque[tuple[Request, list[bytes]]] = deque()
+        self.pending: deque[_Pending] = deque()
         self.done: deque[Request] = deque(maxlen=HISTORY_LENGTH)
 
 
@@ -89,10 +97,11 @@ class Pool:
         for request in requests:
             inputs, answers = request.before.script() if request.before else _NO_SCRIPT
             parts += inputs, request.line, b"\n"
-            instance.pending.append((request, answers))
+            instance.pending.append(_Pending(request, answers))
         instance.child.write(b"".join(parts))
 
     def _wait(self, instances: list[_Instance]) -> None:
+        # Pause only while every instance has enough requests left to stay busy.
         if all(len(instance.pending) > MAX_PENDING // 8 for instance in instances):
             time.sleep(BATCH_WAIT_SECONDS)
         readable = [pipe for instance in instances for pipe in instance.child.readable]
@@ -110,13 +119,13 @@ class Pool:
                 if lines[index:end] != expected and request.before:
                     for node, line in zip(request.before.path(), lines[index:end], strict=False):
                         if line != node.reply.line:
-                            request = Request.leading_to(node)
+                            request = Request.leading_to(node)  # the one to blame if the next line raises
                             require_same_reply(node.reply.line, line)
-                    request = instance.pending[0][0]
+                    request = instance.pending[0].request
                 if end >= len(lines):
                     break
                 on_reply(request, lines[end])
-                instance.done.append(instance.pending.popleft()[0])
+                instance.done.append(instance.pending.popleft().request)
                 self.repeated += len(expected)
                 index = end + 1
             del lines[:index]
@@ -125,8 +134,9 @@ class Pool:
             if not has_new_lines:
                 instance.child.require_alive()
         except ProtocolViolation as violation:
+            # An exit counts as the reply only if the program had answered exactly the inputs before the request.
             if self.survives_exits and isinstance(violation, ProgramExited) and len(lines) == len(expected) > 0:
-                on_reply(instance.pending.popleft()[0], error_line(f"it {violation.what}; {violation.advice}"))
+                on_reply(instance.pending.popleft().request, error_line(f"it {violation.what}; {violation.advice}"))
                 self._replace_child(instance)
                 return
             self.close()

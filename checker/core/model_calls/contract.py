@@ -129,7 +129,7 @@ class ContractChecker:
     def _check_direct_packets(self, packets: Any, message: Message) -> None:
         """Check that a direct model sends `message` unchanged, in exactly one packet to each destination."""
         sender, _, destinations = message
-        if type(packets) is tuple and len(packets) == len(destinations):
+        if type(packets) is tuple and len(packets) == len(destinations):  # a shortcut for correct packets
             intact = {p.to for p in packets if type(p) is Packet and p.message is message and p.sender == sender}
             if intact == destinations:
                 return
@@ -166,8 +166,10 @@ class ContractChecker:
         if result is None:
             return ()
         step = result[0] if type(result) is tuple and len(result) == 1 else result
-        if type(step) is Step and step[1:4] == ((), (packet.message,), None) and self._is_plainly_direct:
-            return (step,)
+        if type(step) is Step and self._is_plainly_direct:  # a shortcut for the most frequent result
+            _, packets, delivered, depends_on, _ = step
+            if packets == () and delivered == (packet.message,) and depends_on is None:
+                return (step,)
         steps = self._as_steps("receive", result)
         for step in steps:
             self._check_dependency("receive", step)
@@ -228,7 +230,7 @@ class ContractChecker:
             facts = frozenset(result)
             if facts <= self._valid_facts:
                 return facts
-            wrong = [f for f in facts if not (f[0][0] in processes and isinstance(f[0][1], int) and f[1] in processes)]
+            wrong = [fact for fact in facts if not _is_fact(fact, processes)]
         except (TypeError, IndexError, KeyError, ValueError):
             raise self._error(
                 f"facts are {_describe(result)}: give a frozenset of ((sender, number), destination)"
@@ -237,6 +239,12 @@ class ContractChecker:
             raise self._error(f"facts hold {wrong[0]!r}: give ((sender, number), destination), processes 1 to n")
         self._valid_facts |= facts
         return facts
+
+
+def _is_fact(fact: Any, processes: range) -> bool:
+    message, destination = fact[0], fact[1]  # not unpacked: a longer tuple, such as a whole Message, is accepted
+    sender, number = message[0], message[1]
+    return sender in processes and isinstance(number, int) and destination in processes
 
 
 def _describe(value: Any) -> str:

@@ -41,6 +41,10 @@ SECONDS_PER_CALL = 5e-6
 """The mean overhead per call that the sampling aims at."""
 ITEMS_PER_CALL = 1000
 """Larger tables are compared with their saved values only every few calls."""
+COMPLETE_TESTS = 16
+"""The first tests repeat all stored calls. Later ones do so at each power of two, and else repeat one call."""
+STRIDE = 37
+"""The distance between the stored calls that two tests repeat. A prime spreads them over the whole list."""
 
 
 class Call(NamedTuple):
@@ -61,10 +65,14 @@ class HiddenStateDetector:
         self.initial = Snapshot(model)
         self._modules = len(sys.modules)
         self._started: Snapshot | None = None
+        """The variables after `start` has run for every process; taken when a test first needs them."""
         self.calls: list[Call] = []
-        self._count = self._next_test = self._tests = 0
-        self._seconds = 0.0
+        """The first calls, and then the latest ones as a ring."""
+        self._count = self._next_test = 0
+        """The number of calls so far, and that of the next call to test."""
+        self._tests, self._seconds = 0, 0.0
         self._misses: dict[Any, int] = {}
+        """For each cached function, its number of misses when its keys were last inspected."""
 
     def find_dependent_call(self, call: Call) -> Call | None:
         """Record a new call. Return it or an earlier one if its result depends on a variable that has changed."""
@@ -118,8 +126,8 @@ class HiddenStateDetector:
             if not self._repeats(call):
                 return call
         self._tests += 1
-        repeats_all = self._tests <= 16 or self._tests.bit_count() == 1
-        old_calls = self.calls if repeats_all else [self.calls[self._tests * 37 % len(self.calls)]]
+        repeats_all = self._tests <= COMPLETE_TESTS or self._tests.bit_count() == 1
+        old_calls = self.calls if repeats_all else [self.calls[self._tests * STRIDE % len(self.calls)]]
         return next((old for old in old_calls if old.method != "start" and not self._repeats(old)), None)
 
 
@@ -142,6 +150,7 @@ class Variable(NamedTuple):
     """A mutable container or namespace. `read` returns a shallow copy, which equals `live` until something changes."""
 
     path: str
+    """Its name in messages. That of a namespace ends with a dot or a space, and is a prefix for its members."""
     live: Any
     read: Callable[[], Any]
     write: Callable[[Any], object]
@@ -154,6 +163,7 @@ class Snapshot:
         finder = _VariableFinder(model)
         self._variables = list(finder.variables())
         self.cached_functions = finder.cached_functions
+        # The functions of the module `random` share one hidden generator.
         reached = (getattr(random, "_inst", None) if value is random else value for _, value in finder.seen.values())
         self.generators = [value for value in reached if isinstance(value, Random)]
         self._live = [variable.live for variable in self._variables]
@@ -221,7 +231,8 @@ def isolate_caches(model: Model) -> Iterator[None]:
 def find_variables(model: Model) -> dict[int, tuple[str, Any]]:
     """Return all objects that the code of a model can reach, each with its name, by address."""
     finder = _VariableFinder(model)
-    deque(finder.variables(), maxlen=0)
+    for _ in finder.variables():  # the traversal fills `seen`
+        pass
     return finder.seen
 
 
@@ -245,6 +256,7 @@ class _VariableFinder:
         self._modules: dict[int, dict[str, Any]] = {}
 
     def variables(self) -> Iterator[Variable]:
+        """Yield the variables. A global counts as reached once any reached function mentions its name."""
         seen = self.seen
         while self._queue:
             while self._queue:
@@ -440,7 +452,7 @@ def _library_variable(path: str, value: Any) -> Variable | None:
 def cache_table(function: Any) -> dict[Any, Any]:
     """Return the dict of a function under `functools.lru_cache`. That of a bounded cache must not be changed."""
     tables = [part for part in gc.get_referents(function) if type(part) is dict and part is not vars(function)]
-    return tables[-1] if tables else {}
+    return tables[-1] if tables else {}  # `functools` offers no other way to it
 
 
 def _cached_results(path: str, function: Any) -> Variable:

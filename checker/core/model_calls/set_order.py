@@ -8,7 +8,7 @@ from operator import is_
 from typing import Any
 
 from precede.models import Message, Step
-from ..identity import ATOMIC_TYPES, freeze, identified_as_frozenset, identified_as_set, pinned, shape_of
+from ..identity import ATOMIC_TYPES, Shape, freeze, identified_as_frozenset, identified_as_set, pinned, shape_of
 
 MAX_CACHED = 1 << 15
 """The cache of copies is emptied when it has this many entries."""
@@ -40,44 +40,53 @@ class SetOrder:
     ) -> None:
         """With `order_keys`, the keys of each dict are reordered too."""
         self._rebuild, self._mutable, self._order_keys = rebuild, mutable, order_keys
-        self._copies: dict[Hashable, tuple[Any, Any]] = {}
+        self._copies: dict[Hashable, Any] = {}
+        """Recent results, mostly by the address of the original."""
+        self._originals: list[Any] = []
+        """Keeps the originals alive, so that their addresses stay taken."""
 
     def apply(self, value: Any) -> Any:
         """Return a copy of a snapshot with its sets reordered, or the value itself if it has no such set."""
         if len(self._copies) >= MAX_CACHED:  # not in the middle of a value, whose parts may share an object
             self._copies.clear()
+            self._originals.clear()
         return self._apply(value)
 
     def _apply(self, value: Any) -> Any:
         key: Hashable = id(value)
-        if cached := self._copies.get(key):
-            return cached[0]
+        if key in self._copies:
+            return self._copies[key]
         value_type = type(value)
         if (value_type is tuple or value_type is frozenset) and ATOMIC_TYPES.issuperset(map(type, value)):
             if value_type is tuple or len(value) < 2:
                 return value
-            if cached := self._copies.get(key := tuple(value)):  # such sets are few, and share their copies
-                return cached[0]
+            key = tuple(value)  # sets of atoms are few, so those with the same order share their copy
+            if key in self._copies:
+                return self._copies[key]
         if value_type in ATOMIC_TYPES or isinstance(value, Message) or id(value) in pinned:
             return value
         shape = None if value_type is tuple or value_type is frozenset else shape_of(value_type)
         parts = value if shape is None or value_type is set else shape.split(value)
         copies = [part if type(part) in ATOMIC_TYPES else self._apply(part) for part in parts]
-        copy: Any
-        if value_type is frozenset and len(copies) > 1:
-            copy = self._rebuild(copies)
-        elif value_type is set:
-            copy = self._mutable(self._rebuild(copies) if self._mutable is set else copies)
-        elif self._order_keys and shape and isinstance(value, dict) and not isinstance(value, OrderedDict):
-            copy = shape.build(copies)
-            for name in self._order_keys([*dict.keys(copy)]):
-                dict.__setitem__(copy, name, dict.pop(copy, name))
-        elif all(map(is_, copies, parts)):
-            copy = value
-        else:
-            copy = value_type(copies) if shape is None else shape.build(copies)
-        self._copies[key] = copy, value
+        copy = self._copies[key] = self._assemble(value, shape, parts, copies)
+        self._originals.append(value)
         return copy
+
+    def _assemble(self, value: Any, shape: Shape | None, parts: Any, copies: list[Any]) -> Any:
+        """Return the reordered copy of `value`, given its parts and their copies; `value` itself if nothing differs."""
+        value_type = type(value)
+        if value_type is frozenset and len(copies) > 1:
+            return self._rebuild(copies)
+        if value_type is set:
+            return self._mutable(self._rebuild(copies) if self._mutable is set else copies)
+        if self._order_keys and shape and isinstance(value, dict) and not isinstance(value, OrderedDict):
+            copy = shape.build(copies)
+            for name in self._order_keys([*dict.keys(copy)]):  # inserting a key again moves it to the end
+                dict.__setitem__(copy, name, dict.pop(copy, name))
+            return copy
+        if all(map(is_, copies, parts)):
+            return value
+        return value_type(copies) if shape is None else shape.build(copies)
 
 
 def _make_set_order(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
@@ -107,6 +116,7 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
         copy.order = order
         return copy  # type: ignore[no-any-return]
 
+    # The subclasses have the names of their bases, which a model's error messages may show.
     members = {name: preserve_order(getattr(frozenset, name)) for name in _OPERATIONS}
     attributes = members | {"__iter__": iterate, "order": ()}
     set_class: Any = identified_as_frozenset(type("frozenset", (frozenset,), attributes))

@@ -43,6 +43,7 @@ def is_plain(value: Any) -> bool:
 
 
 _plain_types = set(SCALAR_TYPES)
+"""The scalar types, and the classes seen so far that pass `_holds_only_items`."""
 
 
 def _holds_only_items(cls: type) -> bool:
@@ -67,7 +68,8 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
     """Copy a value that is no scalar. `copies` has (copy, original) by the address of the original."""
     kind, address = type(value), id(value)
     if address in copies:
-        return copies[address][0]
+        copy, _ = copies[address]
+        return copy
     if levels <= 0:
         raise CannotCopy
     if kind is tuple or kind is frozenset:
@@ -82,7 +84,8 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
             return value
         is_flat = (kind is list or kind is set or kind is dict) and _all_scalars(map(type, value))
         if is_flat and (kind is not dict or _all_scalars(map(type, value.values()))):
-            copies[address] = (copy := value.copy()), value
+            copy = value.copy()
+            copies[address] = copy, value
             return copy
         if shape.kind is set:  # also the sets of `SetOrder`, which must keep their class
             shape, parts = None, [*set.__iter__(value)]
@@ -91,9 +94,11 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
         elif hasattr(kind, "__array_interface__"):
             _require_own_memory(value, copies)
     new = [part if type(part) in SCALAR_TYPES else _copy(part, copies, is_kept, levels - 1) for part in parts]
-    if not (shape.is_mutable if shape else isinstance(value, set)) and all(map(is_, new, parts)):
+    is_mutable = shape.is_mutable if shape else isinstance(value, set)
+    if not is_mutable and all(map(is_, new, parts)):
         return value
-    copies[address] = (copy := shape.build(new) if shape else kind(new)), value
+    copy = shape.build(new) if shape else kind(new)
+    copies[address] = copy, value
     return copy
 
 
@@ -113,13 +118,17 @@ def _hashes_by_content(value: Any) -> bool:
 
 
 def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], ...] = ()) -> str | None:
-    """Return why `value`, which is called `path`, cannot be copied; None if it can."""
+    """Return why `value`, which is called `path`, cannot be copied; None if it can.
+
+    `_outer` has the path and the value of everything that contains `value`, outermost first.
+    """
     if type(value) in SCALAR_TYPES or id(value) in pinned:
         return None
     if first := next((name for name, outer in _outer if outer is value), None):
         return f"{path} is {first} again, which makes a cycle: keep a number or a key instead of the reference"
     if len(_outer) >= MAX_DEPTH:
-        return f"{_outer[1][0]} has values nested deeper than {MAX_DEPTH} levels: keep them flat"
+        field_path, _ = _outer[1]  # the field of the state, whose path is still short
+        return f"{field_path} has values nested deeper than {MAX_DEPTH} levels: keep them flat"
     is_builtin = type(value) in (tuple, frozenset)
     if not is_builtin and is_opaque(shape_of(type(value)).split(value)) and not _hashes_by_content(value):
         is_view = isinstance(value, Iterator) or type(value).__name__.startswith("dict_")
@@ -132,7 +141,7 @@ def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], 
 def _named_parts(value: Any) -> Iterator[tuple[str, Any]]:
     """Yield the parts of a value, each with the Python text that selects it, such as `.peers` or `[2]`."""
     if isinstance(value, FunctionType):
-        if len(shape_of(FunctionType).split(value)) == 1:
+        if len(shape_of(FunctionType).split(value)) == 1:  # a global function, which is not copied
             return
         cells = zip(value.__code__.co_freevars, value.__closure__ or (), strict=True)
         yield from ((f"'s variable {name}", cell) for name, cell in cells)

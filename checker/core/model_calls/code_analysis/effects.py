@@ -10,10 +10,10 @@ import ast
 import math
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterable, Iterator
-from dataclasses import fields, is_dataclass
+from dataclasses import dataclass, field, fields, is_dataclass
 from inspect import isgeneratorfunction
 from types import FunctionType, GenericAlias, ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 from ...bytecode import CONSTRUCTORS
 from .reachable import Definition, NotAnalysable, ReachableObjects, SourceFunction, is_library, module_name
@@ -52,7 +52,7 @@ class Scope:
             elif isinstance(node, ast.arg | ast.FunctionDef | ast.pattern | ast.ExceptHandler):
                 name = node.arg if isinstance(node, ast.arg) else getattr(node, "name", getattr(node, "rest", None))
                 self.bindings[name or ""].append(node)
-        for name in self.function.__code__.co_freevars:
+        for name in self.function.__code__.co_freevars:  # bound by an enclosing function, to something unknown
             self.bindings[name].append(ast.Pass())
 
     def resolve(self, node: ast.AST) -> Any:
@@ -76,7 +76,7 @@ class Scope:
         if not isinstance(node, ast.Name) or node.id not in self.bindings or self._is_captured(node):
             return False
         arguments, bindings = self.node.args.args, self.bindings[node.id]
-        if self.function.__name__ in ("__init__", "__post_init__") and arguments and bindings == arguments[:1]:
+        if self.function.__name__ in ("__init__", "__post_init__") and arguments and bindings == arguments[:1]:  # self
             return True
         values = [assigned_value(binding) for binding in bindings if not isinstance(binding, ast.AugAssign)]
         new = _DISPLAYS | ast.Constant | ast.Tuple
@@ -112,26 +112,30 @@ class Effects:
         self.changes_values |= any(map(_may_change_arguments, reachable.library))  # called through a variable
         self._impure: set[str] = set()
         """The names of the functions that may have an effect."""
+        self._find_impure_functions()
+        self.has_exact_sums = not reachable.has_floats and "__radd__" not in self.function_names
+        self.has_plain_order = self.function_names.isdisjoint(("__lt__", "__gt__"))
+        """Whether `<` is known to be a strict order, so that ties are all that `sorted` could show of a set's order."""
+        self.may_ignore_order = not (
+            self._has_implicit_effects()
+            or _has_inexact_values(reachable)
+            or any(_catches_or_rounds(node) for scope in self.scopes for node in scope.nodes)
+        )
+        """Whether a loop without effects can be recognised, and hides its order."""
+
+    def _find_impure_functions(self) -> None:
+        """Add the functions with an effect to `_impure`, and then their callers, until there are no more."""
         definitions = [(scope, node) for scope in self.scopes for node in scope.nodes if isinstance(node, Definition)]
         named = [(_name_of(scope, node), scope, node) for scope, node in definitions]
         while new := {name for name, scope, node in named if name not in self._impure and self.occur_in(scope, node)}:
             self._impure |= new
-        has_implicit_effects = self.has_default_dicts or any(name.endswith("__") for name in self._impure)
-        is_inexact = any(value is kind for value in reachable.library for kind in (float, math, OrderedDict))
-        self.has_exact_sums = not reachable.has_floats and "__radd__" not in self.function_names
-        self.has_plain_order = self.function_names.isdisjoint(("__lt__", "__gt__"))
-        """Whether `<` is known to be a strict order, so that ties are all that `sorted` could show of a set's order."""
-        is_inexact |= any(map(_has_own_equality, reachable.classes))
+
+    def _has_implicit_effects(self) -> bool:
+        """Return whether an operator or an iteration may have an effect, although the code shows no call."""
+        if self.has_default_dicts or any(name.endswith("__") for name in self._impure):
+            return True
         generators = {scope.function.__name__ for scope in self.scopes if isgeneratorfunction(scope.function)}
-        has_implicit_effects |= any(_shares_iterator(scope, generators) for scope in self.scopes)
-        self.may_ignore_order = not (has_implicit_effects or is_inexact) and not any(
-            isinstance(node, ast.Try | ast.TryStar | ast.With | ast.Div)
-            or (isinstance(node, ast.Constant) and isinstance(node.value, float))
-            for scope in self.scopes
-            for node in scope.nodes
-        )
-        """Whether a loop without effects can be recognised, and hides its order: no operator or iteration has an
-        effect, no exception is caught, no sum is rounded, equal items are alike, and dicts are equal in any order."""
+        return any(_shares_iterator(scope, generators) for scope in self.scopes)
 
     def _require_plain_access(self, scope: Scope, node: ast.AST) -> None:
         """Raise NotAnalysable if `node` may change something that no snapshot of the model's variables shows."""
@@ -175,14 +179,16 @@ class Effects:
                 target = scope.resolve(node.func)
                 takes_function = target is map or target is filter or module_name(target).endswith("functools")
                 takes_function |= getattr(target, "__name__", "") in ("dropwhile", "takewhile", "filterfalse")
-                if not all(self.is_known(scope, one) for one in callees + node.args[: int(takes_function)]):
+                if takes_function:
+                    callees += node.args[:1]
+                if not all(self.is_known(scope, one) for one in callees):
                     return True
         return False
 
     def is_known(self, scope: Scope, callee: ast.AST) -> bool:
         """Return whether the name of what is called tells whether it has an effect."""
         if (value := scope.resolve(callee)) is not UNKNOWN:
-            if getattr(value, "__name__", "") in ("accumulate", "groupby", "starmap"):
+            if getattr(value, "__name__", "") in ("accumulate", "groupby", "starmap"):  # these call an argument
                 return False
             return isinstance(value, type | FunctionType) or isinstance(getattr(value, "__self__", None), ModuleType)
         if isinstance(callee, ast.Attribute):
@@ -196,40 +202,82 @@ class Effects:
         Its body may test, set variables that last for one iteration, yield or return a constant, and accumulate (add to
         a set, count, take a maximum) in new variables that it does not read otherwise.
         """
-        kinds: dict[str, set[str]] = defaultdict(set)
-        tests: list[ast.AST] = []
-        temporary: set[str] = set()
-        for node in _statements([loop]):
-            if (found := _accumulation(scope, node)) and (self.has_exact_sums or found[1] != "number sum"):
-                kinds[found[0]].add(found[1])
-                tests += found[2]
-            elif isinstance(node, ast.For) and not node.orelse and (names := _target_names(node.target)):
-                temporary |= names
-                tests.append(node.iter)
-            elif isinstance(node, ast.Assign) and all(targets := [*map(_target_names, node.targets)]):
-                temporary = temporary.union(*targets)
-                tests.append(node.value)
-            elif isinstance(node, ast.If | ast.Assert):
-                tests.append(node.test)
-            elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Yield) and node.value.value:
-                kinds[""].add("yield")
-                tests.append(node.value.value)
-            elif isinstance(node, ast.Return) and isinstance(node.value, ast.Constant | None):
-                kinds[""].add(ast.unparse(node))
-            elif not isinstance(node, ast.Pass | ast.Continue | ast.Raise):
-                return False
-        inner = [node for test in tests for node in walk(test)]
-        if not self.may_ignore_order or any(self.occur_in(scope, test) for test in tests):
+        body = _summarise_loop(scope, loop, self.has_exact_sums)
+        if body is None or not self.may_ignore_order:
             return False
-        if any(isinstance(node, ast.Yield | ast.YieldFrom | ast.Lambda) for node in inner):
+        if any(self.occur_in(scope, expression) for expression in body.expressions):
             return False
-        if any(len(kind) > 1 for kind in kinds.values()) or temporary & kinds.keys():
+        if not body.has_independent_iterations():
             return False
-        if any(isinstance(node, ast.Name) and node.id in kinds for node in inner):
+        # After the loop, a temporary holds the value of whichever item came last.
+        if any(body.temporaries & _free_reads(block) for block in ([loop], *_blocks_after(scope, loop))):
             return False
-        if any(temporary & _free_reads(block) for block in ([loop], *_blocks_after(scope, loop))):
+        return all(_is_new_accumulator(scope, loop, name, kind) for name, (kind,) in body.accumulators.items())
+
+
+@dataclass
+class _LoopBody:
+    """What the statements of a loop do, with those of the loops in it."""
+
+    accumulators: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
+    """For each variable that accumulates, the kinds of its `_Accumulation`s."""
+    outputs: set[str] = field(default_factory=set)
+    """The ways in which the loop gives a result: "yield", or the text of a `return` of a constant."""
+    temporaries: set[str] = field(default_factory=set)
+    """The variables that are simply assigned."""
+    expressions: list[ast.expr] = field(default_factory=list)
+    """Everything that the statements evaluate."""
+
+    def has_independent_iterations(self) -> bool:
+        """Return whether the statements commute with each other, and none reads what an accumulator holds so far."""
+        if any(len(kinds) > 1 for kinds in (self.outputs, *self.accumulators.values())):
             return False
-        return all(_is_new_accumulator(scope, loop, name, *kind) for name, kind in kinds.items() if name)
+        if not self.temporaries.isdisjoint(self.accumulators):
+            return False
+        return not any(
+            isinstance(node, ast.Yield | ast.YieldFrom | ast.Lambda)
+            or (isinstance(node, ast.Name) and node.id in self.accumulators)
+            for expression in self.expressions
+            for node in walk(expression)
+        )
+
+
+def _summarise_loop(scope: Scope, loop: ast.For, has_exact_sums: bool) -> _LoopBody | None:
+    """Return what a loop does; None if it has a statement that `Effects.is_order_free` does not allow."""
+    body = _LoopBody()
+    for node in _statements([loop]):
+        accumulation = _accumulation(scope, node)
+        if accumulation and (has_exact_sums or accumulation.kind != "number sum"):
+            body.accumulators[accumulation.variable].add(accumulation.kind)
+            body.expressions += accumulation.operands
+        elif isinstance(node, ast.For) and not node.orelse and (names := _target_names(node.target)):
+            body.temporaries |= names
+            body.expressions.append(node.iter)
+        elif isinstance(node, ast.Assign) and all(targets := [*map(_target_names, node.targets)]):
+            body.temporaries.update(*targets)
+            body.expressions.append(node.value)
+        elif isinstance(node, ast.If | ast.Assert):
+            body.expressions.append(node.test)
+        elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Yield) and node.value.value:
+            body.outputs.add("yield")
+            body.expressions.append(node.value.value)
+        elif isinstance(node, ast.Return) and isinstance(node.value, ast.Constant | None):
+            body.outputs.add(ast.unparse(node))
+        elif not isinstance(node, ast.Pass | ast.Continue | ast.Raise):
+            return None
+    return body
+
+
+def _has_inexact_values(reachable: ReachableObjects) -> bool:
+    """Return whether sums may be rounded, equal items may differ, or the equality of dicts may depend on order."""
+    uses_inexact_library = any(value is kind for value in reachable.library for kind in (float, math, OrderedDict))
+    return uses_inexact_library or any(map(_has_own_equality, reachable.classes))
+
+
+def _catches_or_rounds(node: ast.AST) -> bool:
+    """Return whether a node may catch an exception or make a float. Either can show the order of a loop's items."""
+    is_float = isinstance(node, ast.Constant) and isinstance(node.value, float)
+    return is_float or isinstance(node, ast.Try | ast.TryStar | ast.With | ast.Div)
 
 
 def _name_of(scope: Scope, node: Definition) -> str:
@@ -261,7 +309,7 @@ def _may_change_arguments(value: Any) -> bool:
 
 def _has_own_equality(cls: type) -> bool:
     """Return whether a set may take different values of a class for equal, and so keep the first that it gets."""
-    if is_dataclass(cls) and not all(field.compare for field in fields(cls)):
+    if is_dataclass(cls) and not all(member.compare for member in fields(cls)):
         return cls.__hash__ is not None
     equals = cls.__eq__
     is_handwritten = isinstance(equals, FunctionType) and not equals.__code__.co_qualname.startswith("__create_fn__")
@@ -296,33 +344,42 @@ def _is_in_loop(scope: Scope, node: ast.AST) -> bool:
     return _is_in_loop(scope, parent)
 
 
-def _accumulation(scope: Scope, node: ast.stmt) -> tuple[str, str, list[ast.expr]] | None:
-    """Recognise a statement that commutes with itself. Return its variable, its kind, and what it evaluates."""
+class _Accumulation(NamedTuple):
+    """A statement that commutes with all statements of the same `kind`, such as `total += x`."""
+
+    variable: str
+    kind: str
+    """It begins with what the variable must hold: "set", "dict", "number" or "flag"."""
+    operands: list[ast.expr]
+
+
+def _accumulation(scope: Scope, node: ast.stmt) -> _Accumulation | None:
+    """Recognise `r.add(x)`, `d.setdefault(k, set()).add(x)`, `n += x`, `found = True`, `n = max(n, x)` and the like."""
     match node:
         case ast.Expr(ast.Call(ast.Attribute(ast.Name(name), "add" | "update"), [value], [])):
-            return name, "set union", [value]
+            return _Accumulation(name, "set union", [value])
         case ast.Expr(
             ast.Call(ast.Attribute(ast.Call(ast.Attribute(ast.Name(name), "setdefault"), [key, new]), "add"), [value])
         ) if scope.calls(new, set) and ast.unparse(new).endswith("()"):
-            return name, "dict of sets", [key, value]
+            return _Accumulation(name, "dict of sets", [key, value])
         case ast.Expr(ast.Call(ast.Attribute(ast.Name(name), "discard"), [value], [])):
-            return name, "set difference", [value]
+            return _Accumulation(name, "set difference", [value])
         case ast.AugAssign(ast.Name(name), ast.BitOr() | ast.Sub() as operator, value):
-            return name, "set union" if isinstance(operator, ast.BitOr) else "set difference", [value]
+            return _Accumulation(name, "set union" if isinstance(operator, ast.BitOr) else "set difference", [value])
         case ast.AugAssign(ast.Name(name), ast.Add(), value):
-            return name, "number sum", [value]
+            return _Accumulation(name, "number sum", [value])
         case ast.Assign([ast.Name(name)], ast.Constant(bool(flag))):
-            return name, f"flag {flag}", []
+            return _Accumulation(name, f"flag {flag}", [])
         case ast.Assign([target], ast.Call(function, [first, second], [])) if scope.calls(node.value, min, max):
             for old, new in ((first, second), (second, first)):
                 match target, old:
                     case ast.Name(name), ast.Name(same) if name == same:
-                        return name, f"number {ast.unparse(function)}", [new]
+                        return _Accumulation(name, f"number {ast.unparse(function)}", [new])
                     case (
                         ast.Subscript(ast.Name(name), key),
                         ast.Call(ast.Attribute(ast.Name(same), "get"), [same_key, ast.Constant(int(default))], []),
                     ) if name == same and ast.dump(key) == ast.dump(same_key):
-                        return name, f"dict {ast.unparse(function)} {default}", [key, new]
+                        return _Accumulation(name, f"dict {ast.unparse(function)} {default}", [key, new])
     return None
 
 
@@ -370,8 +427,9 @@ def _blocks_after(scope: Scope, node: ast.AST) -> Iterator[list[Any]]:
 
 
 def _block_of(scope: Scope, node: ast.AST) -> list[Any]:
-    fields = (value for _, value in ast.iter_fields(scope.parents[id(node)]))
-    return next(value for value in fields if isinstance(value, list) and node in value)
+    """Return the list of statements that contains `node`."""
+    children = (value for _, value in ast.iter_fields(scope.parents[id(node)]))
+    return next(value for value in children if isinstance(value, list) and node in value)
 
 
 def _free_reads(nodes: Iterable[ast.AST], bound: frozenset[str] = frozenset()) -> set[str]:
@@ -381,7 +439,8 @@ def _free_reads(nodes: Iterable[ast.AST], bound: frozenset[str] = frozenset()) -
         if is_label_code(node):
             continue
         if isinstance(node, ast.Name):
-            free |= {node.id} - bound if not isinstance(node.ctx, ast.Store) else set()
+            if not isinstance(node.ctx, ast.Store) and node.id not in bound:
+                free.add(node.id)
         elif isinstance(node, ast.For):
             free |= _free_reads([node.iter, node.target, *node.orelse], bound)
             free |= _free_reads(node.body, bound | _target_names(node.target))

@@ -23,8 +23,19 @@ MAX_UNROLLED = 8
 TRIED_LAYOUTS = 4
 """So many recent layouts of a type are tried before a value is taken apart to find its own."""
 
-Tree = tuple[Any, ...] | None
-"""None for an immutable value; (type,) for a container of such values; else (type, attribute names, parts)."""
+
+class _Node(NamedTuple):
+    """An object in a layout that is mutable, or holds something mutable."""
+
+    kind: type
+    parts: tuple[Tree, ...] | None = None
+    """None for a *flat* container, which holds any number of immutable values."""
+    attributes: tuple[str, ...] | None = None
+    """The names of the parts, if they are plain attributes."""
+
+
+Tree = _Node | None
+"""None stands for an immutable value."""
 
 
 class Layout(NamedTuple):
@@ -66,11 +77,14 @@ class Layouts:
 
 
 class _NoLayout(Exception):
-    pass
+    """A value is too large for a layout, or holds something that only `copy_value` can handle."""
 
 
 def _find_tree(value: Any, objects: count[int], sizes: list[int]) -> Tree:
-    """Return the tree of a value, and add the lengths of its flat lists, dicts and sets to `sizes`."""
+    """Return the tree of a value, and add the lengths of its flat lists, dicts and sets to `sizes`.
+
+    `objects` counts the mutable objects. Raises _NoLayout.
+    """
     kind = type(value)
     if kind in SCALAR_TYPES or id(value) in pinned or (isinstance(value, tuple | frozenset) and is_plain(value)):
         return None
@@ -81,11 +95,14 @@ def _find_tree(value: Any, objects: count[int], sizes: list[int]) -> Tree:
         raise _NoLayout
     trees = tuple([_find_tree(part, objects, sizes) for part in parts])
     if not any(trees) and not (is_mutable and _has_plain_attributes(value)):
-        sizes += [len(value)] if kind in (list, dict, set) else []
-        return (kind,) if is_mutable else None
+        if kind in (list, dict, set):
+            sizes.append(len(value))
+        return _Node(kind) if is_mutable else None
     if kind is frozenset or kind is FunctionType or hasattr(kind, "__array_interface__"):
         raise _NoLayout
-    return (kind, tuple(vars(value)), trees[1:]) if _has_plain_attributes(value) else (kind, None, trees)
+    if _has_plain_attributes(value):
+        return _Node(kind, trees[1:], tuple(vars(value)))  # the first part is the string of the attributes' names
+    return _Node(kind, trees)
 
 
 def _has_plain_attributes(value: Any) -> bool:
@@ -102,7 +119,11 @@ def _has_plain_attributes(value: Any) -> bool:
 
 
 class _Generator:
-    """Writes the two functions of a layout."""
+    """Writes the two functions of a layout.
+
+    Both unpack the value into local variables, one for each node. `form` also checks each node's type and size, that no
+    mutable object occurs twice or is a variable of the model, and that no leaf holds a mutable object (`found`).
+    """
 
     def __init__(self, tree: Tree, sizes: list[int], variables: frozenset[int]) -> None:
         self._globals: dict[str, Any] = {
@@ -143,31 +164,43 @@ class _Generator:
         """Write the statements for the value in the variable `name`; return expressions for its form and its copy."""
         if tree is None:
             return f"({name} if type({name}) in atomic else freeze({name}, found))", name
-        kind = tree[0]
+        kind: Any = tree.kind
         self._checks.append(f"if type({name}) is not {self._constant(kind)}: return None")
-        if kind is tuple:
-            forms, copies = self._visit_parts(tree[2], name)
+        if kind is tuple and tree.parts is not None:
+            forms, copies = self._visit_parts(tree.parts, name)
             return f"({forms})", f"({copies})"
         shape = self._constant(shape_of(kind))
-        self._mutables += [name] * shape_of(kind).is_mutable
-        if len(tree) == 1:
+        if shape_of(kind).is_mutable:
+            self._mutables.append(name)
+        if tree.parts is None:
             if kind not in (list, dict, set):
                 return f"flat_form({name}, found)", f"{shape}.build({shape}.split({name}))"
             return self._visit_flat(kind, shape, name), f"{name}.copy()"
-        if (attributes := tree[1]) is not None:
-            self._checks.append(f"if (*{name}.__dict__,) != {attributes!r}: return None")
-            forms, copies = self._visit_parts(tree[2], "(" + "".join(f"{name}.{key}, " for key in attributes) + ")")
-            self._copies.append(f"{name}_new = new({self._constant(kind)})")
-            self._copies += [f"{''.join(f'{name}_new.{key}, ' for key in attributes)}= {copies}"] * bool(attributes)
-            return f"({shape}, {chr(0).join(attributes)!r}, {forms})", f"{name}_new"
+        if tree.attributes is not None:
+            forms = self._visit_attributes(kind, tree.attributes, tree.parts, name)
+            return f"({shape}, {forms})", f"{name}_new"
         if kind is dict:
-            forms, copies = self._visit_parts(tree[2], name, is_dict=True)
+            forms, copies = self._visit_parts(tree.parts, name, is_dict=True)
             return f"({shape}, {forms})", f"{{{copies}}}"
         is_named_tuple = issubclass(kind, tuple) and not kind.__dictoffset__ and kind.__iter__ is tuple.__iter__
-        forms, copies = self._visit_parts(tree[2], name if kind is list or is_named_tuple else f"{shape}.split({name})")
+        forms, copies = self._visit_parts(
+            tree.parts, name if kind is list or is_named_tuple else f"{shape}.split({name})"
+        )
         if is_named_tuple:
             return f"({shape}, {forms})", f"new_tuple({self._constant(kind)}, ({copies}))"
         return f"({shape}, {forms})", f"[{copies}]" if kind is list else f"{shape}.build([{copies}])"
+
+    def _visit_attributes(self, kind: type, attributes: tuple[str, ...], trees: tuple[Tree, ...], name: str) -> str:
+        """Write the statements that check an object, and copy it into `name`_new; return the forms of its parts."""
+        self._checks.append(f"if (*{name}.__dict__,) != {attributes!r}: return None")
+        values = "".join(f"{name}.{attribute}, " for attribute in attributes)
+        forms, copies = self._visit_parts(trees, f"({values})")
+        self._copies.append(f"{name}_new = new({self._constant(kind)})")
+        if attributes:
+            targets = "".join(f"{name}_new.{attribute}, " for attribute in attributes)
+            self._copies.append(f"{targets}= {copies}")
+        joined_names = "\0".join(attributes)
+        return f"{joined_names!r}, {forms}"
 
     def _visit_flat(self, kind: Any, shape: str, name: str) -> str:
         """Write the statements that freeze a list, dict or set of immutable items; return the variable of its form."""
@@ -178,7 +211,7 @@ class _Generator:
         if kind is set or not 0 < size <= MAX_UNROLLED:
             self._checks.append(f"{form} = {general}")
             return form
-        names = [next(self._names) for _ in range(size * (2 if kind is dict else 1))]
+        names = [next(self._names) for _ in range(2 * size if kind is dict else size)]
         are_atomic = " and ".join(f"type({part}) in atomic" for part in names)
         self._checks += [
             f"if len({name}) == {size}:",
@@ -210,5 +243,5 @@ def _freeze_container(container: Any, found: list[Any]) -> Hashable:
     """Return the form of a mutable container, and add the mutable objects inside it to `found`."""
     inside: list[Any] = []
     form = freeze(container, inside)
-    found += inside[1:]
+    found += inside[1:]  # the first is the container itself
     return form

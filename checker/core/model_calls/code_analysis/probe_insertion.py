@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from copy import deepcopy
 from itertools import count
 from types import CodeType, FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 
 from ...bytecode import nested_code
 from . import order_probes as probes
@@ -74,6 +74,7 @@ def _fill_constants(code: CodeType) -> CodeType:
 
 
 def _constant(value: Any) -> ast.expr:
+    """Return a placeholder for any object. The compiler accepts only literals, so `_fill_constants` puts it in."""
     _CONSTANTS[placeholder := f"\0probe {id(value)}"] = value
     return ast.Constant(placeholder)
 
@@ -107,6 +108,28 @@ class _ApplyEdits(ast.NodeTransformer):
         for edit in self._edits.get(id(node), ()):
             new = edit(new)
         return new
+
+
+class _CallSite(NamedTuple):
+    """What the syntax tells about a call."""
+
+    node: ast.Call
+    function: Any
+    """The global or built-in that is called, or UNKNOWN."""
+    name: str
+    """The name of that function, or else of the method; empty if there is none."""
+    only_argument: ast.expr | None
+    """The positional argument, if there is exactly one."""
+
+    @classmethod
+    def describe(cls, scope: Scope, node: ast.Call) -> _CallSite:
+        function = scope.resolve(node.func)
+        if function is not UNKNOWN:
+            name = getattr(function, "__name__", "")
+        else:
+            name = node.func.attr if isinstance(node.func, ast.Attribute) else ""
+        has_one_argument = len(node.args) == 1 and not isinstance(node.args[0], ast.Starred)
+        return cls(node, function, name, node.args[0] if has_one_argument else None)
 
 
 class _ProbePlanner:
@@ -168,46 +191,70 @@ class _ProbePlanner:
                 self._edit(node, lambda new: ast.Return(_call(probes.left_early, new.value or ast.Constant(None))))
         self._free_loops |= dict.fromkeys(map(id, walk(loop)), probe)
 
-    def _plan_call(self, call: ast.Call) -> None:
-        scope, callee = self._scope, call.func
-        function = scope.resolve(callee)
-        name = callee.attr if isinstance(callee, ast.Attribute) else ""
-        name = name if function is UNKNOWN else getattr(function, "__name__", "")
-        arguments = [*call.args, *(keyword.value for keyword in call.keywords)]
-        only = call.args[0] if len(call.args) == 1 and not isinstance(call.args[0], ast.Starred) else None
-        keys = [keyword.value for keyword in call.keywords if keyword.arg in ("key", None)]
-        if scope.calls(call, set, frozenset) or (function is UNKNOWN and name in self._unordered_methods()):
-            self._consumers |= dict.fromkeys(map(id, call.args))
-        elif scope.calls(call, any, all, sum) and isinstance(only, Comprehension) and not call.keywords:
-            self._consumers[id(only)] = None if self._effects.has_exact_sums or function is not sum else probes.ordered
-        elif scope.calls(call, sorted, min, max) and only and self._shows_only_ties(keys):
-            replacement = {"sorted": probes.sort, "min": probes.minimum, "max": probes.maximum}[name]
-            self._edit(callee, lambda _: _constant(replacement))
+    def _plan_call(self, node: ast.Call) -> None:
+        call = _CallSite.describe(self._scope, node)
+        if not self._plan_order_free_call(call) and not self._plan_call_of_other_code(call):
+            self._plan_library_call(call)
+
+    def _plan_order_free_call(self, call: _CallSite) -> bool:
+        """Plan a call that shows little or nothing of its argument's order; return False for any other call."""
+        scope, node, only = self._scope, call.node, call.only_argument
+        keys = [keyword.value for keyword in node.keywords if keyword.arg in ("key", None)]  # None stands for `**`
+        if scope.calls(node, set, frozenset) or (call.function is UNKNOWN and call.name in self._unordered_methods()):
+            self._consumers |= dict.fromkeys(map(id, node.args))
+        elif scope.calls(node, any, all, sum) and isinstance(only, Comprehension) and not node.keywords:
+            is_rounded = call.function is sum and not self._effects.has_exact_sums
+            self._consumers[id(only)] = probes.ordered if is_rounded else None
+        elif scope.calls(node, sorted, min, max) and only and self._shows_only_ties(keys):
+            replacement = {"sorted": probes.sort, "min": probes.minimum, "max": probes.maximum}[call.name]
+            self._edit(node.func, lambda _: _constant(replacement))
             self._probe_all(keys, probes.ordered)
-        elif scope.calls(call, min, max) and len(call.args) > 1:
+        elif scope.calls(node, min, max) and len(node.args) > 1:  # it compares its arguments, and iterates over none
             self._probe_all(keys, probes.ordered)
-        elif function is defaultdict and only and not call.keywords:
-            pass
-        elif function is dict and only and not call.keywords:
-            self._edit(callee, lambda _: _constant(probes.build_dict))
-        elif function is UNKNOWN and not isinstance(callee, ast.Attribute):
-            if not scope.is_inner_function(callee):
+        elif call.function is dict and only and not node.keywords:
+            self._edit(node.func, lambda _: _constant(probes.build_dict))
+        else:  # `defaultdict(factory)` needs no probe
+            return call.function is defaultdict and only is not None and not node.keywords
+        return True
+
+    def _plan_call_of_other_code(self, call: _CallSite) -> bool:
+        """Plan a call that is judged when it runs, or whose code has its own probes; return False for any other."""
+        callee = call.node.func
+        if call.function is UNKNOWN and not isinstance(callee, ast.Attribute):
+            if not self._scope.is_inner_function(callee):
                 self._probe(callee, probes.called)
-        elif name in NESTED_CALLS or isinstance(getattr(function, "__self__", None), set | dict):
+            return True
+        if call.name in NESTED_CALLS or isinstance(getattr(call.function, "__self__", None), set | dict):
             self._probe(callee, probes.called)
-        elif function is UNKNOWN and name in self._effects.function_names and name not in _LIBRARY_NAMES:
-            pass
-        elif not (name in probes.OPAQUE_CALLS if function is UNKNOWN else probes.hides_order(function)):
-            if isinstance(callee, ast.Attribute) and name == "update" and only and not call.keywords:
-                return self._plan_merge(callee.value, only)
-            if isinstance(callee, ast.Attribute) and name in ORDERED_RECEIVERS and (name != "pop" or not arguments):
-                self._probe(callee.value, probes.ordered)
-            elif (function is UNKNOWN and name not in _LIBRARY_NAMES) or not name:  # it may be any function
-                return self._probe(callee, probes.called)
-            if function is map and len(call.args) > 2 and any(scope.resolve(call.args[0]) is f for f in (min, max)):
-                arguments = arguments[1:]
-            is_text = name in probes.TEXT_CALLS or (isinstance(function, type) and issubclass(function, BaseException))
-            self._probe_all(arguments, probes.shown if is_text else probes.ordered)
+            return True
+        is_own_method = call.name in self._effects.function_names and call.name not in _LIBRARY_NAMES
+        return call.function is UNKNOWN and is_own_method
+
+    def _plan_library_call(self, call: _CallSite) -> None:
+        """Plan a call that may use the order of its arguments, or of the object whose method it is."""
+        node, function, name, only = call
+        callee = node.func
+        hides_order = name in probes.OPAQUE_CALLS if function is UNKNOWN else probes.hides_order(function)
+        if hides_order:
+            return
+        arguments = [*node.args, *(keyword.value for keyword in node.keywords)]
+        if isinstance(callee, ast.Attribute) and name == "update" and only and not node.keywords:
+            self._plan_merge(callee.value, only)
+        elif isinstance(callee, ast.Attribute) and name in ORDERED_RECEIVERS and (name != "pop" or not arguments):
+            self._probe(callee.value, probes.ordered)
+            self._probe_arguments(call, arguments)
+        elif (function is UNKNOWN and name not in _LIBRARY_NAMES) or not name:  # it may be any function
+            self._probe(callee, probes.called)
+        else:
+            self._probe_arguments(call, arguments)
+
+    def _probe_arguments(self, call: _CallSite, arguments: list[ast.expr]) -> None:
+        node, function, name, _ = call
+        # In `map(max, a, b)`, the function compares two items and iterates over neither.
+        if function is map and len(node.args) > 2 and any(self._scope.resolve(node.args[0]) is f for f in (min, max)):
+            arguments = arguments[1:]
+        is_text = name in probes.TEXT_CALLS or (isinstance(function, type) and issubclass(function, BaseException))
+        self._probe_all(arguments, probes.shown if is_text else probes.ordered)
 
     def _unordered_methods(self) -> frozenset[str]:
         return probes.UNORDERED_METHODS - self._effects.function_names
@@ -258,6 +305,7 @@ class _ProbePlanner:
             copy = deepcopy(generator)
             copy.generators[0].iter = _call(probes.if_set, copy.generators[0].iter)
             after = ast.Compare(ast.ListComp(copy.elt, copy.generators), [ast.IsNot()], [ast.Constant(None)])
+        # `after` is always true, and is evaluated only if the call has stopped early.
         if self._scope.calls(call, any):
             self._edit(call, lambda new: ast.BoolOp(ast.And(), [new, after]))
         else:
@@ -296,6 +344,7 @@ class _ProbePlanner:
         )
 
     def _gives_tuples(self, node: ast.expr) -> bool:
+        """Return whether the items of an iterable are tuples for certain, so that unpacking them needs no probe."""
         return self._scope.calls(node, zip, enumerate) or (
             _is_items(node) and "items" not in self._effects.function_names
         )
@@ -335,6 +384,7 @@ def _children(node: ast.AST) -> list[ast.AST]:
 
 
 def _fills_loose_value(node: ast.AST) -> bool:
+    """Return whether a node yields, or may add a key to a dict: both keep the order of the loop around it."""
     is_stored = isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Store)
     return is_stored or isinstance(node, ast.Yield) or getattr(node, "attr", "") == "setdefault"
 
@@ -392,6 +442,7 @@ def _assignments(unpackings: list[Unpacking], where: ast.AST) -> Iterator[ast.st
 
 
 def _check_loop_target(loop: ast.For, split: Any = _split_target) -> ast.For:
+    """Turn `for a, b in items` into `for item in items: a, b = ordered(item)`: an item may be a set."""
     unpackings: list[Unpacking] = []
     loop.target = split(loop.target, unpackings)
     loop.body[:0] = _assignments(unpackings, loop)
@@ -403,12 +454,14 @@ def _check_inner_targets(loop: ast.For) -> ast.For:
 
 
 def _check_assignment(node: ast.Assign) -> list[ast.stmt]:
+    """Turn `a, (b, c) = value` into `a, item = value; b, c = ordered(item)`."""
     unpackings: list[Unpacking] = []
     node.targets = [_split_inner_targets(target, unpackings) for target in node.targets]
     return [node, *_assignments(unpackings, node)]
 
 
 def _check_clause_targets(node: Comprehension, gives_tuples: list[bool]) -> Comprehension:
+    """Turn the clause `for a, b in items` into `for item in items for a, b in [ordered(item)]`."""
     clauses = []
     for clause, is_tuple in zip(node.generators, gives_tuples, strict=True):
         unpackings: list[Unpacking] = []

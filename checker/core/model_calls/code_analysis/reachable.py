@@ -17,7 +17,15 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum
 from functools import cache, partial
-from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from types import (
+    BuiltinFunctionType,
+    CodeType,
+    FunctionType,
+    MethodDescriptorType,
+    MethodType,
+    ModuleType,
+    SimpleNamespace,
+)
 from typing import Any
 
 from precede.models import Model
@@ -42,6 +50,8 @@ _CONSTANT_TYPES = SCALAR_TYPES - {type, float} | {
     object, type(NotImplemented), type(...), type(int | str), type(list[int]), type(int.__add__), type(complex.real),
     type(int.real),
 }  # fmt: skip
+"""The types of values that neither change nor lead anywhere: scalars, type expressions and descriptors of built-ins."""
+_CACHED_FUNCTION = type(cache(len))
 _LIBRARY_CONTAINERS = (*CONTAINERS, tuple, frozenset, Counter, OrderedDict, defaultdict, SimpleNamespace)
 _PARTS = {
     MethodType: ("__func__", "__self__"),
@@ -50,6 +60,7 @@ _PARTS = {
     classmethod: ("__func__",),
     partial: ("func", "args", "keywords"),
 }
+"""For each wrapper of a function, the attributes that hold what it wraps."""
 
 Definition = ast.FunctionDef | ast.Lambda
 
@@ -93,7 +104,7 @@ class ReachableObjects:
             if type(value) not in _CONSTANT_TYPES and id(value) not in seen:
                 seen[id(value)] = value
                 stack += self._visit(value)
-            if not stack:
+            if not stack:  # a member of an imported module is reached if any function mentions its name
                 named = (part for module in self._modules for name, part in vars(module).items() if name in self._names)
                 stack += [part for part in named if type(part) not in _CONSTANT_TYPES and id(part) not in seen]
         if self._modules and getattr in self.library:
@@ -104,13 +115,13 @@ class ReachableObjects:
         kind = type(value)
         if kind is float:
             self.has_floats |= math.isfinite(value)
-        elif kind is type(set.add):
+        elif kind is MethodDescriptorType:
             self.library.append(value)
         elif kind in _PARTS:
             yield from (getattr(value, name) for name in _PARTS[kind])
         elif kind is FunctionType:
             yield from self._visit_function(value)
-        elif kind is type(cache(len)):
+        elif kind is _CACHED_FUNCTION:
             self.caches.append(value)
             self.namespaces[id(vars(value))] = vars(value)
             yield from (part for name, part in vars(value).items() if name == "__wrapped__" or name[0] != "_")
@@ -213,6 +224,7 @@ class ReachableObjects:
 
 
 _LABEL_GLOBALS = ("__marks__", "__type__", "__mutable__", "__error__")
+"""The globals of the code that measures label coverage."""
 
 
 def _definitions(tree: ast.Module) -> list[Definition]:
