@@ -3,8 +3,10 @@
 A *chain* is a sequence of messages, each sent after its sender delivered the previous one. Example: p sends a to r and
 b to q, q delivers b and sends c to r, and r delivers c first. Then c is *early*, a is *late* (overtaken), and the chain
 (b) shows that a precedes c. A *copy* is a message on its way to one destination; an event's *rank* is its index in
-`EventOrder.events`. The kernels' array arguments are the fields of `Execution` and `Pairing` with the same names.
+`EventOrder.events`. Throughout, `e` is an event, `m` a message, `c` a copy and `p` a process.
 """
+
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -12,12 +14,15 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int8s, Int32s, Int64s
 from precede.checker.support.native.kernels import kernel
 from .execution import Array, Execution
 from .message_pairs import EventOrder, Pairing
 from .tables import DELIVER, SEND
 
 UNREACHED = 2**30
+"""The length of a chain that does not exist."""
+
 MAX_STEPS = 500_000_000
 """The most events to visit in the search for the smallest pair of one execution."""
 
@@ -34,59 +39,72 @@ class ViolatingPair(NamedTuple):
     """The delivery events of the early and the late message (-1: none), if they are not just those at one process."""
 
 
+class _ChainsFromEvent(NamedTuple):
+    """The shortest chains found so far from one event to each process p, and to the send of each message m."""
+
+    length: Int64s  # [p]
+    last_message: Int64s  # [p]: -1 for the empty chain
+    length_at_send: Int32s  # [m]
+    last_message_at_send: Int32s  # [m]
+
+
 def find_chain(execution: Execution, order: EventOrder, role: Array, first: int, last: int) -> tuple[int, ...] | None:
     """Return the messages of a shortest causal chain from event `first` to event `last`, or None."""
     begin, end = int(order.rank[first]), int(order.rank[last])
     if begin < 0 or end < begin:
         return None
-    n, messages = len(execution.processes), len(execution.messages)
-    found = np.zeros(n, np.int64)
-    length = _shortest_chain(
-        order.events, execution.process, execution.message, role, begin, end, np.full(n, UNREACHED), np.full(n, -1),
-        np.full(messages, UNREACHED, np.int32), np.full(messages, -1, np.int32), found,
-    )  # fmt: skip
-    return None if length < 0 else tuple(found[:length].tolist())
+    processes, messages = len(execution.processes), len(execution.messages)
+    chains = _ChainsFromEvent(
+        length=np.full(processes, UNREACHED),
+        last_message=np.full(processes, -1),
+        length_at_send=np.full(messages, UNREACHED, np.int32),
+        last_message_at_send=np.full(messages, -1, np.int32),
+    )
+    chains.length[execution.process[first]] = 0
+    _extend_chains(execution.process, execution.message, role, order.events[begin : end + 1], chains)
+    target = execution.process[last]
+    if chains.length[target] >= UNREACHED:
+        return None
+    backwards, m = [], int(chains.last_message[target])
+    while m >= 0:
+        backwards.append(m)
+        m = int(chains.last_message_at_send[m])
+    return tuple(reversed(backwards))
 
 
 @kernel
-def _shortest_chain(  # type: ignore[no-untyped-def]
-    order, process, message, role, begin, end, hops, via, sent_hops, sent_via, found
-):
-    """Write a shortest chain (it visits no process twice) into `found`; return its length, or -1 if none exists.
-
-    `hops[p]` is the length of the shortest chain to process p so far, and `via[p]` its last message. `sent_hops[m]` and
-    `sent_via[m]` are the sender's values at the send of m.
-    """
-    hops[process[order[begin]]] = 0
-    for i in range(begin, end + 1):
-        e = order[i]
+def _extend_chains(process: Int32s, message: Int32s, role: Int8s, events: Int64s, chains: _ChainsFromEvent) -> None:
+    """Carry the shortest chains through `events`, which are in causal order."""
+    for e in events:
         p, m = process[e], message[e]
         if role[e] == SEND:
-            sent_hops[m] = hops[p]
-            sent_via[m] = via[p]
-        elif role[e] == DELIVER and i > begin and sent_hops[m] + 1 < hops[p]:
-            hops[p] = sent_hops[m] + 1
-            via[p] = m
-    p = process[order[end]]
-    if hops[p] >= UNREACHED:
-        return -1
-    m = via[p]
-    for i in range(hops[p] - 1, -1, -1):
-        found[i] = m
-        m = sent_via[m]
-    return hops[p]
+            chains.length_at_send[m] = chains.length[p]
+            chains.last_message_at_send[m] = chains.last_message[p]
+        elif role[e] == DELIVER and chains.length_at_send[m] + 1 < chains.length[p]:
+            chains.length[p] = chains.length_at_send[m] + 1
+            chains.last_message[p] = m
+
+
+class _ChainsToSend(NamedTuple):
+    """The lengths of the shortest chains found so far from each process p and each message m to one send."""
+
+    from_process: Int64s  # [p]
+    from_message: Int32s  # [m]
+    search_number: Int32s  # [m]: the search for which `from_message[m]` is valid; this saves clearing that array
 
 
 def find_smallest_causal_pair(execution: Execution, paired: Pairing, order: EventOrder, early: Array) -> ViolatingPair:
     """Return the violating pair with the shortest chain from the overtaken message's send. `early` lists the copies
     that were delivered too early, in delivery order; the first one wins a tie."""
     oldest = _oldest_overtaken_send(execution, paired, order, early)
+    chains = _ChainsToSend(
+        from_process=np.zeros(len(execution.processes), np.int64),
+        from_message=np.full(len(paired.send), UNREACHED, np.int32),
+        search_number=np.full(len(paired.send), -1, np.int32),
+    )
     copy, late, is_exact = _search_causal_pair(
-        order.events, order.rank, execution.process, execution.message, paired.role, paired.position, paired.send,
-        paired.copy_start, paired.copy_end, paired.to, paired.message_of, paired.delivered, early, oldest,
-        MAX_STEPS, np.zeros(len(execution.processes), np.int64), np.full(len(paired.send), UNREACHED, np.int32),
-        np.full(len(paired.send), -1, np.int32),
-    )  # fmt: skip
+        execution.process, execution.message, paired, order, early, oldest, MAX_STEPS, chains
+    )
     return link_pair(execution, paired, order, int(copy), int(late), bool(is_exact))
 
 
@@ -108,11 +126,11 @@ def _oldest_overtaken_send(execution: Execution, paired: Pairing, order: EventOr
     oldest = np.full(len(paired.to), np.iinfo(np.int64).max)
     if len(copies):
         _fill_suffix_minima(copies, paired.to, sent, oldest)
-    return oldest[early]  # type: ignore[no-any-return]
+    return oldest[early]
 
 
 @kernel
-def _fill_suffix_minima(copies, to, sent, oldest):  # type: ignore[no-untyped-def]
+def _fill_suffix_minima(copies: Int64s, to: Int32s, sent: Int64s, oldest: Int64s) -> None:
     """Set `oldest[c]` to the least send rank among c and the copies after it in `copies` with the same destination."""
     least = sent[copies[-1]]
     for i in range(len(copies) - 1, -1, -1):
@@ -124,101 +142,77 @@ def _fill_suffix_minima(copies, to, sent, oldest):  # type: ignore[no-untyped-de
 
 
 @kernel
-def _search_causal_pair(  # type: ignore[no-untyped-def]
-    order,
-    rank,
-    process,
-    message,
-    role,
-    position,
-    send,
-    copy_start,
-    copy_end,
-    to,
-    message_of,
-    delivered,
-    early,
-    oldest,
-    max_steps,
-    hops,
-    message_hops,
-    seen_in,
-):
+def _search_causal_pair(
+    process: Int32s,
+    message: Int32s,
+    paired: Pairing,
+    order: EventOrder,
+    early: Int64s,
+    oldest: Int64s,
+    max_steps: int,
+    chains: _ChainsToSend,
+) -> tuple[int, int, bool]:
     """Search backwards from each early copy's send; return (copy, overtaken message, whether the pair is minimal).
 
-    `hops[p]` and `message_hops[m]` are the lengths of the shortest chains from process p and message m to that send.
-    `message_hops[m]` is valid only during the search for the copy `early[seen_in[m]]`.
+    The search for `early[k]` goes back to the rank `oldest[k]`.
     """
-    best, best_copy, best_late = UNREACHED, early[0], -1
+    best_length, best_copy, best_late = UNREACHED, early[0], -1
     steps = 0
     for k in range(len(early)):
         c = early[k]
-        d, here = to[c], position[delivered[c]]
-        for p in range(len(hops)):
-            hops[p] = UNREACHED
-        begin = rank[send[message_of[c]]]
-        hops[process[send[message_of[c]]]] = 0
-        for i in range(begin - 1, oldest[k] - 1, -1):
-            e = order[i]
+        send = paired.send[paired.message_of[c]]
+        chains.from_process[:] = UNREACHED
+        chains.from_process[process[send]] = 0
+        for rank in range(order.rank[send] - 1, oldest[k] - 1, -1):
+            e = order.events[rank]
             p, m = process[e], message[e]
-            if role[e] == DELIVER:
-                if hops[p] + 1 < best:
-                    if seen_in[m] != k:
-                        seen_in[m] = k
-                        message_hops[m] = hops[p] + 1
-                    elif hops[p] + 1 < message_hops[m]:
-                        message_hops[m] = hops[p] + 1
-            elif role[e] == SEND:
-                if seen_in[m] == k and message_hops[m] < hops[p]:
-                    hops[p] = message_hops[m]
-                if hops[p] < best and _is_overtaken(copy_start, copy_end, to, delivered, position, m, d, here):
-                    best, best_copy, best_late = hops[p], c, m
-        if best == 0:
+            if paired.role[e] == DELIVER:
+                length = chains.from_process[p] + 1
+                if length < best_length and (chains.search_number[m] != k or length < chains.from_message[m]):
+                    chains.search_number[m] = k
+                    chains.from_message[m] = length
+            elif paired.role[e] == SEND:
+                if chains.search_number[m] == k:
+                    chains.from_process[p] = min(chains.from_process[p], chains.from_message[m])
+                if chains.from_process[p] < best_length and _is_overtaken(paired, m, c):
+                    best_length, best_copy, best_late = chains.from_process[p], c, m
+        if best_length == 0:
             return best_copy, best_late, True
-        steps += max(0, begin - oldest[k])
+        steps += max(0, order.rank[send] - oldest[k])
         if steps > max_steps and best_late >= 0:
             return best_copy, best_late, k + 1 == len(early)
     return best_copy, best_late, True
 
 
 @kernel
-def _is_overtaken(copy_start, copy_end, to, delivered, position, m, d, here):  # type: ignore[no-untyped-def]
-    """Return whether message `m` is addressed to process `d` and still undelivered there at position `here`."""
-    for c in range(copy_start[m], copy_end[m]):
-        if to[c] == d:
-            return delivered[c] < 0 or position[delivered[c]] > here
+def _is_overtaken(paired: Pairing, m: int, early: int) -> bool:
+    """Return whether message m goes to the destination of the copy `early`, and is delivered there later or never."""
+    for c in range(paired.copy_start[m], paired.copy_end[m]):
+        if paired.to[c] == paired.to[early]:
+            delivery = paired.delivered[c]
+            return delivery < 0 or paired.position[delivery] > paired.position[paired.delivered[early]]
     return False
 
 
 def find_smallest_fifo_pair(execution: Execution, paired: Pairing, early: Array) -> ViolatingPair:
     """Return the first FIFO violation among the copies `early` whose two sends are closest at their sender."""
-    p = paired
-    copy, late = _search_fifo_pair(
-        execution.process, execution.message, p.role, p.position, p.send, p.copy_start, p.copy_end, p.to, p.message_of,
-        p.delivered, early,
-    )  # fmt: skip
+    copy, late = _search_fifo_pair(execution.process, execution.message, paired, early)
     return ViolatingPair(int(copy), int(late), (), True)
 
 
 @kernel
-def _search_fifo_pair(  # type: ignore[no-untyped-def]
-    process, message, role, position, send, copy_start, copy_end, to, message_of, delivered, early
-):
+def _search_fifo_pair(process: Int32s, message: Int32s, paired: Pairing, early: Int64s) -> tuple[int, int]:
     """Scan each early copy's sender backwards; return (copy, overtaken message) for the two closest sends."""
-    best, best_copy, best_late = UNREACHED, early[0], -1
-    for i in range(len(early)):
-        c = early[i]
-        last = send[message_of[c]]
-        p, d, here = process[last], to[c], position[delivered[c]]
-        e = last - 1
-        while e >= 0:
-            if process[e] == p:
-                if position[last] - position[e] >= best:
-                    break
-                if role[e] == SEND and _is_overtaken(
-                    copy_start, copy_end, to, delivered, position, message[e], d, here
-                ):
-                    best, best_copy, best_late = position[last] - position[e], c, message[e]
-                    break
-            e -= 1
+    best_distance, best_copy, best_late = UNREACHED, early[0], -1
+    for c in early:
+        send = paired.send[paired.message_of[c]]
+        for e in range(send - 1, -1, -1):
+            if process[e] != process[send]:
+                continue
+            distance = paired.position[send] - paired.position[e]
+            if distance >= best_distance:
+                break
+            if paired.role[e] == SEND and _is_overtaken(paired, message[e], c):
+                best_distance, best_copy, best_late = distance, c, message[e]
+                break
     return best_copy, best_late

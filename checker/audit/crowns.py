@@ -11,8 +11,10 @@ deliveries form one instant, and undelivered messages are ignored.
 3. `_find_longer_crown` looks for a shortest cycle among a limited number of messages.
 4. `_find_any_crown` always finds one, which may not be the smallest.
 
-The kernels' array arguments are mostly the fields of `Execution`, `Pairing` and `EventOrder` with the same names.
+Throughout, `e` is an event, `m` a message, `c` a copy (a message to one destination), and `p` and `q` are processes.
 """
+
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -20,103 +22,115 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Bools, Bytes, Int8s, Int32s, Int64s
 from precede.checker.support.native.kernels import kernel
 from .causal_chains import find_chain
 from .execution import Array, Execution
-from .message_pairs import EventOrder, Pairing, group_by_process
+from .message_pairs import EventOrder, Pairing, ProcessCursors, group_by_process, start_replay
 from .tables import DELIVER, SEND
+
+MIN_WINDOW, MAX_WINDOW = 64, 200_000
+"""The range of the number of events by which the search for a crown of two advances."""
+
+MAX_WINDOW_CELLS = 16_000_000
+"""The most events in a window times processes. That search keeps a vector clock for each message of a window."""
+
+MAX_SEARCHED = 1500
+"""The most messages to search for a crown of three or more. The time grows with the cube of this number."""
+
+
+class _SynchronousReplay(NamedTuple):
+    """The state of a replay in which a message is removed as soon as all its events are next at their processes."""
+
+    cursors: ProcessCursors
+    message: Int32s  # [e]
+    is_relevant: Bools  # [e]: e is the send or a delivery of a message that is delivered somewhere
+    events_missing: Int32s  # [m]: how many of its events are not yet next at their processes
+    removable: Int32s  # a stack of the messages with no missing event
+    removable_count: Int64s  # one element: the height of that stack
 
 
 def remove_synchronous_messages(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[Array, Array]:
     """Replay the execution synchronously: remove a message once its send and deliveries are all next at their
     processes. Return the event at which each process is stuck (all -1: no crown), and a mask of removed messages."""
-    n, messages = len(execution.processes), len(paired.send)
-    start, lines = group_by_process(execution.process, n)
-    stuck_at, removed = np.full(n, -1), np.zeros(messages, np.uint8)
-    needed, present, ready = (np.zeros(messages, np.int32) for _ in range(3))
-    _remove_ready_messages(
-        execution.process, execution.message, paired.role, order.rank, paired.send, paired.delivered,
-        paired.copy_start, paired.copy_end, start, lines, start[:n].copy(), needed, present, ready, removed, stuck_at,
-    )  # fmt: skip
-    return stuck_at, removed
+    messages = len(paired.send)
+    replay = _SynchronousReplay(
+        cursors=start_replay(execution),
+        message=execution.message,
+        is_relevant=np.zeros(execution.events, np.bool_),
+        events_missing=np.zeros(messages, np.int32),
+        removable=np.zeros(messages, np.int32),
+        removable_count=np.zeros(1, np.int64),
+    )
+    removed = np.zeros(messages, np.uint8)
+    _remove_ready_messages(execution.process, paired, order, replay, removed)
+    return replay.cursors.list_next_events(), removed
 
 
 @kernel
-def _remove_ready_messages(  # type: ignore[no-untyped-def]
-    process, message, role, rank, send, delivered, copy_start, copy_end, start, lines, head, needed, present, ready,
-    removed, stuck_at,
-):  # fmt: skip
-    """Remove each message m once `present[m]`, its events that are next at their processes, reaches `needed[m]`.
-
-    `lines[start[p]:start[p + 1]]` are the events of process p, and `head[p]` is the index of its next one.
-    `ready[:top]` is the stack of removable messages.
-    """
-    n = len(stuck_at)
-    for m in range(len(send)):
-        if send[m] >= 0 and rank[send[m]] >= 0:
-            needed[m] = 1
-            for c in range(copy_start[m], copy_end[m]):
-                if delivered[c] >= 0 and rank[delivered[c]] >= 0:
-                    needed[m] += 1
-    top = 0
-    for p in range(n):
-        top = _advance_to_message(p, head, start, lines, message, role, rank, present, needed, ready, top)
-    while top > 0:
-        top -= 1
-        m = ready[top]
+def _remove_ready_messages(
+    process: Int32s, paired: Pairing, order: EventOrder, replay: _SynchronousReplay, removed: Bytes
+) -> None:
+    """Run the replay until no message is removable."""
+    _mark_relevant_events(paired, order, replay)
+    for p in range(len(replay.cursors.next)):
+        _advance_to_message(replay, p)
+    while replay.removable_count[0] > 0:
+        replay.removable_count[0] -= 1
+        m = replay.removable[replay.removable_count[0]]
         removed[m] = 1
-        p = process[send[m]]
-        top = _skip_message(p, m, head, start, lines, message, role, rank, present, needed, ready, top)
-        for c in range(copy_start[m], copy_end[m]):
-            if delivered[c] >= 0 and rank[delivered[c]] >= 0:
-                p = process[delivered[c]]
-                top = _skip_message(p, m, head, start, lines, message, role, rank, present, needed, ready, top)
-    for p in range(n):
-        if head[p] < start[p + 1]:
-            stuck_at[p] = lines[head[p]]
+        _skip_message(replay, process[paired.send[m]], m)
+        for c in range(paired.copy_start[m], paired.copy_end[m]):
+            delivery = paired.delivered[c]
+            if delivery >= 0 and replay.is_relevant[delivery]:
+                _skip_message(replay, process[delivery], m)
 
 
 @kernel
-def _skip_message(p, m, head, start, lines, message, role, rank, present, needed, ready, top):  # type: ignore[no-untyped-def]
-    """Move process `p` past the events of the removed message `m`, if it is still at them."""
-    if head[p] == start[p + 1] or message[lines[head[p]]] != m:
-        return top
-    while head[p] < start[p + 1]:
-        e = lines[head[p]]
-        if rank[e] >= 0 and (role[e] == SEND or role[e] == DELIVER) and needed[message[e]] > 1 and message[e] != m:
+def _mark_relevant_events(paired: Pairing, order: EventOrder, replay: _SynchronousReplay) -> None:
+    """Fill `is_relevant` and `events_missing`. Events that a causal cycle blocks have no rank, and are left out."""
+    for m in range(len(paired.send)):
+        for c in range(paired.copy_start[m], paired.copy_end[m]):
+            delivery = paired.delivered[c]
+            if delivery >= 0 and order.rank[delivery] >= 0:
+                replay.is_relevant[delivery] = True
+                replay.events_missing[m] += 1
+        if replay.events_missing[m] > 0:
+            replay.is_relevant[paired.send[m]] = True
+            replay.events_missing[m] += 1
+
+
+@kernel
+def _skip_message(replay: _SynchronousReplay, p: int, m: int) -> None:
+    """Move process p past the events of the removed message m, if it is still at them."""
+    cursors = replay.cursors
+    if cursors.next[p] == cursors.end[p] or replay.message[cursors.events[cursors.next[p]]] != m:
+        return
+    while cursors.next[p] < cursors.end[p]:
+        e = cursors.events[cursors.next[p]]
+        if replay.is_relevant[e] and replay.message[e] != m:
             break
-        head[p] += 1
-    return _advance_to_message(p, head, start, lines, message, role, rank, present, needed, ready, top)
+        cursors.next[p] += 1
+    _advance_to_message(replay, p)
 
 
 @kernel
-def _advance_to_message(p, head, start, lines, message, role, rank, present, needed, ready, top):  # type: ignore[no-untyped-def]
-    """Move `p` to its next message, count its consecutive events there, and push it on `ready` once all are present."""
-    current = -1
-    i = head[p]
-    while i < start[p + 1]:
-        e = lines[i]
-        if rank[e] >= 0 and (role[e] == SEND or role[e] == DELIVER) and needed[message[e]] > 1:
-            if current < 0:
-                current = message[e]
-                head[p] = i
-            if message[e] != current:
+def _advance_to_message(replay: _SynchronousReplay, p: int) -> None:
+    """Move process p to its next message, and make that removable if no other process is missing for it."""
+    cursors = replay.cursors
+    while cursors.next[p] < cursors.end[p] and not replay.is_relevant[cursors.events[cursors.next[p]]]:
+        cursors.next[p] += 1
+    if cursors.next[p] == cursors.end[p]:
+        return
+    m = replay.message[cursors.events[cursors.next[p]]]
+    for e in cursors.events[cursors.next[p] : cursors.end[p]]:  # a message to its own sender has two events here
+        if replay.is_relevant[e]:
+            if replay.message[e] != m:
                 break
-            present[current] += 1
-        i += 1
-    if current < 0:
-        head[p] = start[p + 1]
-        return top
-    if present[current] == needed[current]:
-        ready[top] = current
-        top += 1
-    return top
-
-
-MAX_WINDOW_CELLS = 16_000_000
-MAX_WINDOW = 200_000
-MAX_SEARCHED = 1500
-"""The most messages to search for a crown of three or more."""
+            replay.events_missing[m] -= 1
+    if replay.events_missing[m] == 0:
+        replay.removable[replay.removable_count[0]] = m
+        replay.removable_count[0] += 1
 
 
 class Crown(NamedTuple):
@@ -148,26 +162,28 @@ def _chain_to_delivery(
     execution: Execution, paired: Pairing, order: EventOrder, one: int, other: int
 ) -> tuple[tuple[int, ...], int]:
     """Return a shortest chain from the send of message `one` to a delivery of `other`, and that delivery."""
-    best: tuple[tuple[int, ...], int] = ((), -1)
+    best_chain: tuple[int, ...] = ()
+    best_delivery = -1
     for c in paired.copies(other):
-        event = int(paired.delivered[c])
-        found = find_chain(execution, order, paired.role, int(paired.send[one]), event) if event >= 0 else None
-        if found is not None and (best[1] < 0 or len(found) < len(best[0])):
-            best = found, event
-    return best
+        delivery = int(paired.delivered[c])
+        chain = find_chain(execution, order, paired.role, int(paired.send[one]), delivery) if delivery >= 0 else None
+        if chain is not None and (best_delivery < 0 or len(chain) < len(best_chain)):
+            best_chain, best_delivery = chain, delivery
+    return best_chain, best_delivery
 
 
 def _find_crown_of_two(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[int, ...]:
     """Return two messages that form a crown, or (). Searches overlapping windows of events, to bound the memory."""
     n = len(execution.processes)
-    window = int(max(64, min(MAX_WINDOW, MAX_WINDOW_CELLS // n)))
+    window = int(max(MIN_WINDOW, min(MAX_WINDOW, MAX_WINDOW_CELLS // n)))
     length = len(order.events)
     for begin in range(0, max(1, length), window):
         end = min(length, begin + 2 * window)
         reach = _compute_precedence(execution, paired, order.events[begin:end])
         start, sent = group_by_process(reach.sender, n)
-        best, which = np.zeros(reach.known.shape, np.int32), np.zeros(reach.known.shape, np.int32)
-        one, other = _search_crown_of_two(reach, start, sent, best, which)
+        best_informed = np.zeros(reach.known.shape, np.int32)
+        _find_best_informed(reach, start, sent, best_informed)
+        one, other = _search_crown_of_two(reach, start, sent, best_informed)
         if one >= 0:
             return one, other
         if end == length:
@@ -197,10 +213,21 @@ def _compute_precedence(execution: Execution, paired: Pairing, events: Array) ->
 
 
 @kernel
-def _propagate_clocks(events, process, message, role, local, reach, carried, clock):  # type: ignore[no-untyped-def]
-    """Fill `reach` by running vector clocks that count sends. `carried[i]` is the clock that message i carries."""
-    for k in range(len(events)):
-        e = events[k]
+def _propagate_clocks(
+    events: Int64s,
+    process: Int32s,
+    message: Int32s,
+    role: Int8s,
+    local: Int32s,
+    reach: SendPrecedence,
+    carried: Int32s,
+    clock: Int32s,
+) -> None:
+    """Fill `reach` by running vector clocks that count sends.
+
+    `local[m]` is the index i of message m in `reach`, or -1. `carried[i]` is the clock that this message carries.
+    """
+    for e in events:
         i = local[message[e]] if message[e] >= 0 else -1
         if i < 0:
             continue
@@ -217,27 +244,38 @@ def _propagate_clocks(events, process, message, role, local, reach, carried, clo
 
 
 @kernel
-def _search_crown_of_two(reach, start, sent, best, which):  # type: ignore[no-untyped-def]
-    """Return two messages whose sends each precede a delivery of the other, or (-1, -1). `best[i, q]` is the maximum of
-    `known[:, q]` over the messages of i's sender up to i, and `which[i, q]` the message that attains it."""
-    ids, sender, number, known = reach
-    count, n = known.shape
-    for p in range(n):
+def _find_best_informed(reach: SendPrecedence, start: Int64s, sent: Int64s, best_informed: Int32s) -> None:
+    """Set `best_informed[i, q]` to the message that knows most sends of q, among i and its sender's earlier messages.
+
+    `sent[start[p]:start[p + 1]]` are the messages of sender p, in order.
+    """
+    processes = reach.known.shape[1]
+    for p in range(processes):
         for k in range(start[p], start[p + 1]):
             i = sent[k]
-            for q in range(n):
-                best[i, q], which[i, q] = known[i, q], i
-                if k > start[p] and best[sent[k - 1], q] >= known[i, q]:
-                    best[i, q], which[i, q] = best[sent[k - 1], q], which[sent[k - 1], q]
-    for j in range(count):
-        if known[j, sender[j]] == 0:
+            for q in range(processes):
+                earlier = best_informed[sent[k - 1], q] if k > start[p] else i
+                best_informed[i, q] = earlier if reach.known[earlier, q] >= reach.known[i, q] else i
+
+
+@kernel
+def _search_crown_of_two(reach: SendPrecedence, start: Int64s, sent: Int64s, best_informed: Int32s) -> tuple[int, int]:
+    """Return two messages whose sends each precede a delivery of the other, or (-1, -1).
+
+    The sends of p that precede a delivery of j are a prefix of p's sends. So only the one among them that knows most
+    about j's sender has to be tested.
+    """
+    ids, sender, number, known = reach
+    for j in range(len(ids)):
+        is_delivered = known[j, sender[j]] > 0
+        if not is_delivered:
             continue
-        for p in range(n):
-            most = number[j] - 1 if p == sender[j] else known[j, p]
-            if most > 0:
-                i = sent[start[p] + most - 1]
-                if best[i, sender[j]] >= number[j]:
-                    return ids[which[i, sender[j]]], ids[j]
+        for p in range(known.shape[1]):
+            prefix_length = number[j] - 1 if p == sender[j] else known[j, p]
+            if prefix_length > 0:
+                i = best_informed[sent[start[p] + prefix_length - 1], sender[j]]
+                if known[i, sender[j]] >= number[j]:
+                    return ids[i], ids[j]
     return -1, -1
 
 
@@ -264,7 +302,7 @@ def _find_longer_crown(
 
 
 @kernel
-def _shortest_cycle(reach, parent, depth, queue, shortest):  # type: ignore[no-untyped-def]
+def _shortest_cycle(reach: SendPrecedence, parent: Int32s, depth: Int32s, queue: Int32s, shortest: Int64s) -> int:
     """Write a shortest cycle into `shortest`, by breadth-first search from each message; return its length or 0."""
     ids, sender, number, known = reach
     count, length = len(ids), 0
@@ -279,7 +317,8 @@ def _shortest_cycle(reach, parent, depth, queue, shortest):  # type: ignore[no-u
             if length > 0 and depth[i] + 1 >= length:
                 break
             for j in range(count):
-                if j == i or known[j, sender[i]] < number[i]:
+                may_follow = j != i and known[j, sender[i]] >= number[i]
+                if not may_follow:
                     continue
                 if j == root:
                     length = depth[i] + 1

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import kernel
 from .execution import Array, Execution
 from .message_pairs import EventOrder, Pairing
@@ -22,6 +23,9 @@ from .tables import DELIVER, SEND
 NEVER = 2**31 - 1
 MAX_BYTES = 2 * 2**30
 """The memory limit for the vectors of messages in transit."""
+
+INITIAL_SLOTS = 64
+"""For how many messages in transit there is space at first. The number doubles when they are used up."""
 
 
 class HoldBack(NamedTuple):
@@ -32,6 +36,18 @@ class HoldBack(NamedTuple):
     fifo: Array
 
 
+class _Vectors(NamedTuple):
+    """The vectors of the processes p and of the messages m in transit. Each has a position for each destination d."""
+
+    of_process: Int32s  # [p, d]
+    of_channel: Int32s  # [p, d]: the same, but only for the messages that p itself has sent
+    of_slot: Int32s  # [slot, d]: what a message carries
+    slot: Int32s  # [m]: the slot that m uses until its last delivery
+    deliveries_left: Int32s  # [m]
+    free_slots: Int32s  # a stack
+    free_count: Int64s  # one element: the height of that stack
+
+
 def find_early_deliveries(
     execution: Execution, paired: Pairing, order: EventOrder, undelivered: bool = False
 ) -> HoldBack | None:
@@ -39,72 +55,107 @@ def find_early_deliveries(
 
     Return None if the vectors of the messages in transit would need more than `MAX_BYTES`.
     """
-    p, n = paired, len(execution.processes)
-    max_slots = max(64, MAX_BYTES // (4 * n))
-    latest, channel = np.full((n, n), -1, np.int32), np.full((n, n), -1, np.int32)
-    held = HoldBack(np.full(len(p.to), -1, np.int32), np.full(len(p.to), -1, np.int32))
-    slot, left = np.full(len(p.copy_start), -1, np.int32), p.deliveries.copy()
-    carried, free, top = np.zeros((64, n), np.int32), np.arange(64, dtype=np.int32), np.array([64])
-    begin = 0
+    processes, copies = len(execution.processes), len(paired.to)
+    max_slots = max(INITIAL_SLOTS, MAX_BYTES // (4 * processes))
+    held = HoldBack(causal=np.full(copies, -1, np.int32), fifo=np.full(copies, -1, np.int32))
+    vectors = _Vectors(
+        of_process=np.full((processes, processes), -1, np.int32),
+        of_channel=np.full((processes, processes), -1, np.int32),
+        of_slot=np.zeros((INITIAL_SLOTS, processes), np.int32),
+        slot=np.full(len(paired.send), -1, np.int32),
+        deliveries_left=paired.deliveries.copy(),
+        free_slots=np.arange(INITIAL_SLOTS, dtype=np.int32),
+        free_count=np.array([INITIAL_SLOTS]),
+    )
+    reached = 0
     while True:
-        begin = _scan_events(
-            begin, order.events, order.rank, execution.process, execution.message, p.role, p.position, p.copy_start,
-            p.copy_end, p.to, p.delivered, undelivered, latest, channel, held, slot, left, carried, free, top,
-        )  # fmt: skip
-        if begin == len(order.events):
+        reached = _scan_events(execution.process, execution.message, paired, order, reached, undelivered, vectors, held)
+        if reached == len(order.events):
             return held
-        size = len(carried)
-        if size >= max_slots:
+        if len(vectors.of_slot) >= max_slots:
             return None
-        carried = np.concatenate([carried, np.zeros_like(carried)])
-        free, top = np.arange(size, 3 * size, dtype=np.int32), np.array([size])
+        vectors = _double_slots(vectors)
+
+
+def _double_slots(vectors: _Vectors) -> _Vectors:
+    """Return vectors with twice as many slots. All old slots must be in use."""
+    slots = len(vectors.of_slot)
+    free_slots = np.zeros(2 * slots, np.int32)
+    free_slots[:slots] = np.arange(slots, 2 * slots)
+    of_slot = np.concatenate([vectors.of_slot, np.zeros_like(vectors.of_slot)])
+    return vectors._replace(of_slot=of_slot, free_slots=free_slots, free_count=np.array([slots]))
 
 
 @kernel
-def _scan_events(  # type: ignore[no-untyped-def]
-    begin, order, rank, process, message, role, position, copy_start, copy_end, to, delivered, undelivered, latest,
-    channel, held, slot, left, carried, free, top,
-):  # fmt: skip
-    """Process events from index `begin` until the end, or until no row of `carried` is free; return the index reached.
-
-    `latest[p]` is p's vector, and `channel[p]` the same for p's own messages. Message m carries `carried[slot[m]]`
-    until its `left[m]` remaining deliveries are done. `free[:top[0]]` is the stack of unused rows.
-    """
-    n = len(latest)
-    for i in range(begin, len(order)):
-        e = order[i]
+def _scan_events(
+    process: Int32s,
+    message: Int32s,
+    paired: Pairing,
+    order: EventOrder,
+    begin: int,
+    undelivered: bool,
+    vectors: _Vectors,
+    held: HoldBack,
+) -> int:
+    """Process events from rank `begin` until the end, or until a send finds no free slot; return the rank reached."""
+    for rank in range(begin, len(order.events)):
+        e = order.events[rank]
         p, m = process[e], message[e]
-        if role[e] == SEND:
-            if left[m] > 0 and top[0] == 0:
-                return i
-            for c in range(copy_start[m], copy_end[m]):
-                if delivered[c] >= 0 and rank[delivered[c]] >= 0:
-                    d, here = to[c], position[delivered[c]]
-                    if latest[p, d] > here:
-                        held.causal[c] = latest[p, d]
-                    if channel[p, d] > here:
-                        held.fifo[c] = channel[p, d]
-            for c in range(copy_start[m], copy_end[m]):
-                d = to[c]
-                is_delivered = delivered[c] >= 0
-                if (is_delivered and undelivered) or (not is_delivered and not undelivered):
-                    continue
-                after = position[delivered[c]] if is_delivered else NEVER
-                latest[p, d] = max(latest[p, d], after)
-                channel[p, d] = max(channel[p, d], after)
-            if left[m] == 0:
-                continue
-            top[0] -= 1
-            slot[m] = free[top[0]]
-            for d in range(n):
-                carried[slot[m], d] = latest[p, d]
-        elif role[e] == DELIVER:
-            s = slot[m]
-            for d in range(n):
-                if carried[s, d] > latest[p, d]:
-                    latest[p, d] = carried[s, d]
-            left[m] -= 1
-            if left[m] == 0:
-                free[top[0]] = s
-                top[0] += 1
-    return len(order)
+        if paired.role[e] == SEND:
+            needs_slot = vectors.deliveries_left[m] > 0
+            if needs_slot and vectors.free_count[0] == 0:
+                return rank
+            _check_copies(paired, order, vectors, p, m, held)
+            _add_copies_to_past(paired, vectors, p, m, undelivered)
+            if needs_slot:
+                _attach_vector(vectors, p, m)
+        elif paired.role[e] == DELIVER:
+            _merge_vector(vectors, p, m)
+    return len(order.events)
+
+
+@kernel
+def _check_copies(paired: Pairing, order: EventOrder, vectors: _Vectors, sender: int, m: int, held: HoldBack) -> None:
+    """Record the copies of m that are delivered before some copy in the past of its send."""
+    for c in range(paired.copy_start[m], paired.copy_end[m]):
+        delivery = paired.delivered[c]
+        if delivery >= 0 and order.rank[delivery] >= 0:
+            d, position = paired.to[c], paired.position[delivery]
+            if vectors.of_process[sender, d] > position:
+                held.causal[c] = vectors.of_process[sender, d]
+            if vectors.of_channel[sender, d] > position:
+                held.fifo[c] = vectors.of_channel[sender, d]
+
+
+@kernel
+def _add_copies_to_past(paired: Pairing, vectors: _Vectors, sender: int, m: int, undelivered: bool) -> None:
+    """Enter the delivered copies of m into its sender's vectors, or with `undelivered` the other copies."""
+    for c in range(paired.copy_start[m], paired.copy_end[m]):
+        is_undelivered = paired.delivered[c] < 0
+        if is_undelivered == undelivered:
+            d = paired.to[c]
+            position = NEVER if is_undelivered else paired.position[paired.delivered[c]]
+            vectors.of_process[sender, d] = max(vectors.of_process[sender, d], position)
+            vectors.of_channel[sender, d] = max(vectors.of_channel[sender, d], position)
+
+
+@kernel
+def _attach_vector(vectors: _Vectors, sender: int, m: int) -> None:
+    """Copy the sender's vector into a free slot for m."""
+    vectors.free_count[0] -= 1
+    slot = vectors.free_slots[vectors.free_count[0]]
+    vectors.slot[m] = slot
+    for d in range(len(vectors.of_process)):
+        vectors.of_slot[slot, d] = vectors.of_process[sender, d]
+
+
+@kernel
+def _merge_vector(vectors: _Vectors, receiver: int, m: int) -> None:
+    """Merge the vector of m into the receiver's, and free its slot after the last delivery."""
+    slot = vectors.slot[m]
+    for d in range(len(vectors.of_process)):
+        vectors.of_process[receiver, d] = max(vectors.of_process[receiver, d], vectors.of_slot[slot, d])
+    vectors.deliveries_left[m] -= 1
+    if vectors.deliveries_left[m] == 0:
+        vectors.free_slots[vectors.free_count[0]] = slot
+        vectors.free_count[0] += 1

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Floats, Int32s, Int64s
 from precede.checker.support.native.kernels import kernel
 from .execution import Array
 from .tables import DELIVER, SEND
@@ -40,26 +41,39 @@ def combine(first: Array, second: Array) -> Array:
     return np.unique(pairs, return_inverse=True)[1]
 
 
+class _Runs(NamedTuple):
+    """The *runs*, sorted by sender. A run is the range of the sorted entries that have one lane and one sender."""
+
+    begin: Int64s
+    end: Int64s
+    lane_begin: Int64s  # the range of all entries of the run's lane
+    lane_end: Int64s
+
+
+class _Entries(NamedTuple):
+    """The entries of all lanes, sorted by lane, sender and number."""
+
+    message: Int32s
+    sender: Int32s
+    number: Int32s
+    value: Floats
+    owner: Int32s
+
+
 class Lanes:
     """Entries that each have a message and a lane number. An entry's *predecessors* are the entries of its lane whose
     messages were sent in the causal past of its own."""
 
     def __init__(self, flow: CausalFlow, message: Array, lane: Array) -> None:
         self.flow, self.size = flow, len(message)
+        # An entry that is alone in its lane has no predecessor, and is nobody's.
         entries = np.flatnonzero(np.bincount(lane)[lane] > 1) if len(lane) else np.zeros(0, np.int64)
+        # Two sorts by a single integer key are faster than one `np.lexsort` by lane, sender and number.
         rank = np.empty(len(flow.sender), np.int64)
         rank[np.argsort(flow.sender.astype(np.int64) << 32 | flow.number)] = np.arange(len(rank))
         self.entries = entries[np.argsort(lane[entries].astype(np.int64) * len(rank) + rank[message[entries]])]
         self.message = message[self.entries].astype(np.int32)
-        is_new_lane = np.diff(lane[self.entries], prepend=-1) != 0
-        sender = flow.sender[self.message]
-        starts = np.flatnonzero(is_new_lane | (np.diff(sender, prepend=-1) != 0))
-        lane_starts = np.append(np.flatnonzero(is_new_lane), len(sender))
-        lanes = np.searchsorted(lane_starts, starts, "right") - 1
-        runs = np.stack(
-            [starts, np.append(starts, len(sender))[1:], lane_starts[lanes], lane_starts[lanes + 1]], axis=1
-        )
-        self.runs = np.ascontiguousarray(runs[np.argsort(sender[starts], kind="stable")], np.int64)
+        self.runs = _find_runs(lane[self.entries], flow.sender[self.message])
 
     def find_latest(self, value: Array, owner: Array | None = None) -> tuple[Array, int]:
         """Return each entry's predecessor with the greatest `value` (-1: none), and the number of ordered pairs.
@@ -70,13 +84,17 @@ class Lanes:
         if not len(self.entries):
             return found, 0
         owners = self.entries if owner is None else owner[self.entries]
-        latest, messages = np.full(len(self.entries), -1, np.int32), len(flow.sender)
-        pairs = _find_latest(
-            flow.process, flow.message, flow.is_send, flow.sender, flow.number, self.runs, self.message,
-            flow.sender[self.message], flow.number[self.message], value[self.entries].astype(np.float64),
-            owners.astype(np.int32), np.zeros(int(flow.process.max()) + 1, np.int32), np.zeros(messages, np.int32),
-            latest,
-        )  # fmt: skip
+        entries = _Entries(
+            message=self.message,
+            sender=flow.sender[self.message],
+            number=flow.number[self.message],
+            value=value[self.entries].astype(np.float64),
+            owner=owners.astype(np.int32),
+        )
+        known_at_process = np.zeros(int(flow.process.max()) + 1, np.int32)
+        known_at_send = np.zeros(len(flow.sender), np.int32)
+        latest = np.full(len(self.entries), -1, np.int32)
+        pairs = _find_latest(flow, self.runs, entries, known_at_process, known_at_send, latest)
         found[self.entries] = np.where(latest >= 0, self.entries[latest], -1)
         return found, int(pairs)
 
@@ -85,41 +103,68 @@ class Lanes:
         return self.find_latest(np.zeros(self.size, np.int8))[1]
 
 
-@kernel
-def _find_latest(  # type: ignore[no-untyped-def]
-    process, sent, is_send, sender_of, number_of, runs, message, sender, number, value, owner, known, seen, latest
-):
-    """Fill `latest`, and return the number of ordered pairs. Entries are sorted by lane, sender and number.
+def _find_runs(lane: Array, sender: Array) -> _Runs:
+    """Return the runs, given the lane and the sender of each sorted entry."""
+    is_new_lane = np.diff(lane, prepend=-1) != 0
+    is_new_run = is_new_lane | (np.diff(sender, prepend=-1) != 0)
+    lane_bounds = np.append(np.flatnonzero(is_new_lane), len(lane))
+    run_bounds = np.append(np.flatnonzero(is_new_run), len(lane))
+    by_sender = np.argsort(sender[run_bounds[:-1]], kind="stable")
+    begin, end = run_bounds[by_sender], run_bounds[by_sender + 1]
+    lane_index = np.searchsorted(lane_bounds, begin, "right") - 1
+    return _Runs(begin, end, lane_bounds[lane_index], lane_bounds[lane_index + 1])
 
-    A row of `runs` has the range of one sender's entries in a lane, and the range of that lane. `seen[m]` and
-    `known[p]` are the last number of the current sender q in the past of message m and of process p.
+
+@kernel
+def _find_latest(
+    flow: CausalFlow, runs: _Runs, entries: _Entries, known_at_process: Int32s, known_at_send: Int32s, latest: Int32s
+) -> int:
+    """Fill `latest` with each entry's best predecessor, and return the number of ordered pairs."""
+    pairs, current_sender = 0, -1
+    for run in range(len(runs.begin)):
+        if entries.sender[runs.begin[run]] != current_sender:
+            current_sender = entries.sender[runs.begin[run]]
+            _spread_sends(flow, current_sender, known_at_process, known_at_send)
+        pairs += _merge_run(runs, run, entries, known_at_send, latest)
+    return pairs
+
+
+@kernel
+def _spread_sends(flow: CausalFlow, sender: int, known_at_process: Int32s, known_at_send: Int32s) -> None:
+    """Set `known_at_send[m]` to the number of the last send of `sender` in the causal past of message m."""
+    known_at_process[:] = 0
+    for e in range(len(flow.process)):
+        p, m = flow.process[e], flow.message[e]
+        if flow.is_send[e]:
+            known_at_send[m] = flow.number[m] - 1 if p == sender else known_at_process[p]
+        else:
+            learned = flow.number[m] if flow.sender[m] == sender else known_at_send[m]
+            known_at_process[p] = max(known_at_process[p], learned)
+
+
+@kernel
+def _merge_run(runs: _Runs, run: int, entries: _Entries, known_at_send: Int32s, latest: Int32s) -> int:
+    """Improve `latest` for all entries i of a lane by their predecessors j in one run; return the number of pairs.
+
+    The predecessors are a prefix of the run, which only grows while i goes through the entries of one sender. In that
+    prefix, `best` has the greatest value, and `second` the greatest among those with another owner than `best`.
     """
-    pairs, q = 0, -1
-    for r in range(len(runs)):
-        if sender[runs[r, 0]] != q:
-            q = sender[runs[r, 0]]
-            for p in range(len(known)):
-                known[p] = 0
-            for e in range(len(process)):
-                p, m = process[e], sent[e]
-                if is_send[e]:
-                    seen[m] = number_of[m] - 1 if p == q else known[p]
-                else:
-                    known[p] = max(known[p], number_of[m] if sender_of[m] == q else seen[m])
-        j, best, second = runs[r, 0], -1, -1  # `second` is the best with another owner than that of `best`
-        for i in range(runs[r, 2], runs[r, 3]):
-            if i > runs[r, 2] and sender[i] != sender[i - 1]:
-                j, best, second = runs[r, 0], -1, -1
-            while j < runs[r, 1] and number[j] <= seen[message[i]]:
-                if best < 0 or value[j] > value[best]:
-                    if best >= 0 and owner[best] != owner[j]:
-                        second = best
-                    best = j
-                elif owner[j] != owner[best] and (second < 0 or value[j] > value[second]):
-                    second = j
-                j += 1
-            pairs += j - runs[r, 0]
-            found = second if best >= 0 and owner[best] == owner[i] else best
-            if found >= 0 and (latest[i] < 0 or value[found] > value[latest[i]]):
-                latest[i] = found
+    value, owner = entries.value, entries.owner
+    pairs = 0
+    j, best, second = runs.begin[run], -1, -1
+    for i in range(runs.lane_begin[run], runs.lane_end[run]):
+        if i > runs.lane_begin[run] and entries.sender[i] != entries.sender[i - 1]:
+            j, best, second = runs.begin[run], -1, -1
+        while j < runs.end[run] and entries.number[j] <= known_at_send[entries.message[i]]:
+            if best < 0 or value[j] > value[best]:
+                if best >= 0 and owner[best] != owner[j]:
+                    second = best
+                best = j
+            elif owner[j] != owner[best] and (second < 0 or value[j] > value[second]):
+                second = j
+            j += 1
+        pairs += j - runs.begin[run]
+        found = second if best >= 0 and owner[best] == owner[i] else best
+        if found >= 0 and (latest[i] < 0 or value[found] > value[latest[i]]):
+            latest[i] = found
     return pairs
