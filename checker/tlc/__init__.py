@@ -4,7 +4,9 @@
 - Reading its output: `output`, `values`, `result`, `report`.
 - Mapping precede's states to TLA+ values: `mapping` for global states, `state_mappings` for those of one process.
 - Cross-checks: `comparison`, `transitions`, `replay`, `trace_validation`, `trace_encoding`.
-- Any specification: `spec_runner`, `workspace`, `config_file`, `spec_errors`, `spec_result`.
+- Any specification: `spec_runner` leads from `workspace`, `pluscal`, `config_file` and `spec_setup` through
+  `spec_tools` to `spec_errors` and `spec_result`.
+- Guarding its verdict: `spec_recheck` for a violation; `spec_evidence`, `property_parts` and `syntax_tree` for "holds".
 - Its counterexample: `tla_trace`, `changes`, `messages`, `trace_text`.
 - The runs that ship with the specifications: `manifest`, `manifest_runs`.
 """

@@ -82,6 +82,20 @@ class ConfigFile:
         """Return the words that follow a keyword."""
         return tuple(token[0] for section in self.sections(keyword) for token in section.tokens)
 
+    @property
+    def constraints(self) -> tuple[str, ...]:
+        """The names of the state constraints and the action constraints."""
+        return self.names("CONSTRAINT") + self.names("ACTION_CONSTRAINT")
+
+    @property
+    def has_behaviours(self) -> bool:
+        """Whether it names a specification to explore. Otherwise TLC checks only the assumptions."""
+        return bool(self.sections("SPECIFICATION") or self.sections("INIT"))
+
+    def list_overrides(self) -> dict[str, str]:
+        """Return B for each A of the settings `A <- B` and `A <- [Module] B`."""
+        return dict(re.findall(r"(\w+) <- (?:\[ \w+ \] )?(\w+)", " ".join(self.names("CONSTANT"))))
+
     def find_unreadable(self) -> tuple[int, str] | None:
         """Return the line and the cause of the first lexical error, which TLC silently takes for the file's end."""
         text = self.text + "\n "  # only a comment that is never closed covers the last character
@@ -122,7 +136,10 @@ def _find_end(words: list[str], first: int) -> int:
     """Return the index of the last token of the value, or `[Module] Name`, that begins at `first`."""
     depth = 0
     for index in range(first, len(words)):
-        depth += (words[index] in "{[") - (words[index] in "}]")
-        if depth <= 0 and words[index] not in "]-":
+        if words[index] in ("{", "["):
+            depth += 1
+        elif words[index] in ("}", "]"):
+            depth -= 1
+        if depth <= 0 and words[index] not in ("]", "-"):  # a name follows [Module], and a number its sign
             return index
     return len(words) - 1

@@ -169,8 +169,8 @@ class TlcOutput:
     """TLC's output so far, parsed line by line. A value that TLC has not reported is None.
 
     `generated` counts states with repetitions, initial ones included; `depth` counts states, the initial one included:
-    both are TLC's own numbers. `violated` is TLC's name for the violated formula (empty if it has none), and `kind` is
-    that of `VIOLATIONS`; for an assertion, `violated` is its message. `trace` holds the states of the last
+    both are TLC's own numbers. `violated` is TLC's name for the first violated formula (empty if it has none), and
+    `kind` is that of `VIOLATIONS`; for an assertion, `violated` is its message. `trace` holds the states of its
     counterexample, and `actions` TLC's label for each, followed by that of the step that closes a lasso. `back_to` is
     the number, from 1, of the state that this step returns to, and `stutters` says that the run stays in its last state
     for ever. `coverage` is from the last report. `ended` says that TLC ended, and `finished` that it did so without
@@ -206,6 +206,7 @@ class TlcOutput:
     printed_lines: int = 0
     read_source: Callable[[str], str] = read_module
     _is_parsed: bool = False
+    _is_trace_final: bool = False
     _open: list[tuple[int, int, list[str]]] = field(default_factory=list)
 
     def feed(self, line: str) -> None:
@@ -229,11 +230,12 @@ class TlcOutput:
     def _add_text(self, text: str) -> None:
         if self._open:
             self._open[-1][2].append(text)
-        elif text.strip():
-            kept = self.printed if self._is_parsed else self.free_text
-            self.printed_lines += self._is_parsed
-            if len(kept) < MAX_KEPT_LINES:
-                kept.append(text.rstrip() if self._is_parsed else text.strip())
+        elif text.strip() and self._is_parsed:
+            self.printed_lines += 1
+            if len(self.printed) < MAX_KEPT_LINES:
+                self.printed.append(text.rstrip())
+        elif text.strip() and len(self.free_text) < MAX_KEPT_LINES:
+            self.free_text.append(text.strip())
 
     def parse_message(self, number: int, severity: int, text: str) -> None:
         """Take in one message."""
@@ -280,14 +282,23 @@ class TlcOutput:
     def _parse_violation(self, number: int, text: str) -> None:
         kind, pattern = VIOLATIONS[number]
         named = pattern.search(text)
+        name = " ".join(named[1].split()) if named else ""
+        if self.kind is not None or (self.errors and kind == "postcondition"):
+            # TLC goes on to the postcondition after any failure, and several workers can each find a violation.
+            # Only a failed assertion is reported twice before its states are printed.
+            is_repeated = (kind, name) == (self.kind, self.violated) and not self.trace
+            self._is_trace_final |= not is_repeated
+            return
         if named is None:
             self.unreadable = text
             return
-        self.kind, self.violated = kind, " ".join(named[1].split())
+        self.kind, self.violated = kind, name
         if number in (INVARIANT_VIOLATED_INITIALLY, FORMULA_VIOLATED_INITIALLY):
             self._append_state(text.partition(":")[2], "", is_first=True)
 
     def _parse_trace_step(self, number: int, text: str) -> None:
+        if self._is_trace_final:
+            return
         if number == STUTTERING:
             self.stutters = True
         elif number != BACK_TO_STATE and (head := STATE_HEAD.match(text)):

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -11,9 +12,10 @@ from rich.text import Text
 from precede.checker.core.result import JobResult
 from precede.checker.core.trace.values import printable
 from precede.checker.render.report import STYLES, fit_lines
-from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
+from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
 from precede.checker.support.formats import TLC_SPEC
 from precede.checker.support.progress import counted, join_with_and
+from precede.checker.support.verdicts import Verdict, verdict_exit_code
 from .output import ActionCount
 from .report import format_action_counts
 from .result import Simulation
@@ -57,18 +59,22 @@ class SpecResult(JobResult):
     warnings: tuple[str, ...]
     seconds: float
     error_code: int = ModelError.exit_code
+    evaluated: Mapping[str, int] = field(default_factory=dict)
+    """For each formula, the states or steps on which it could have failed; counted only after a complete search."""
+    scopes: Mapping[str, str] = field(default_factory=dict)
+    """A remark for each property with a state predicate, on where that was checked."""
 
     @property
-    def verdict(self) -> str:
+    def verdict(self) -> Verdict:
         """`holds`, `violated`, `incomplete`, or `error` if TLC could not evaluate an expression."""
         if self.failure is not None:
-            return "error" if self.failure.kind == "error" else "violated"
-        return "incomplete" if self.stopped else "holds"
+            return Verdict.ERROR if self.failure.kind == "error" else Verdict.VIOLATED
+        return Verdict.INCOMPLETE if self.stopped else Verdict.HOLDS
 
     @property
     def holds(self) -> bool:
         """Whether TLC explored all states and found no violation."""
-        return self.verdict == "holds"
+        return self.verdict is Verdict.HOLDS
 
     def __bool__(self) -> bool:
         return self.holds
@@ -82,13 +88,13 @@ class SpecResult(JobResult):
     def exit_code(self) -> int:
         """0 holds, 3 incomplete, 11 deadlock, 12 safety, 13 liveness, 75 or 76 an evaluation error."""
         if self.failure is None:
-            return INCOMPLETE if self.stopped else HOLDS
+            return verdict_exit_code(self.verdict)
         return {"deadlock": STUCK, "liveness": UNFAIR_CYCLE, "error": self.error_code}.get(self.failure.kind, VIOLATED)
 
     def lines(self) -> list[Text]:
         """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
         verdict = Text.assemble((self.verdict, STYLES.get(self.verdict, "bold red")), f": {printable(self._summary())}")
-        lines = [verdict] if self.verdict == "error" else fit_lines([verdict])
+        lines = [verdict] if self.verdict is Verdict.ERROR else fit_lines([verdict])
         lines += fit_lines([printable(self._describe_search())])
         if self.trace is not None:
             lines += counterexample_lines(self.trace)
@@ -110,12 +116,17 @@ class SpecResult(JobResult):
             details = [] if self.trace else [location, name if kind == "assertion" else ""]
             return ", ".join(filter(None, [self.failure.title, *details]))
         if self.stopped:
-            return f"{self.stopped}; no violation was found so far"
+            return self.stopped if self._is_explored else f"{self.stopped}; no violation was found so far"
         if not self.has_behaviours:
             return "the assumptions; the configuration names no behaviour to explore"
-        checked = [*self.invariants, *self.properties, *["no deadlock"] * self.checks_deadlock]
+        checked = [f"{name} ({self.scopes[name]})" if name in self.scopes else name for name in self.evaluated]
         within = f", within the constraint {join_with_and(self.constraints)}" if self.constraints else ""
-        return (join_with_and(checked) if checked else "no assertion fails; no property was given") + within
+        return join_with_and(checked) + within
+
+    @property
+    def _is_explored(self) -> bool:
+        """Whether the search reached its end."""
+        return self.queue == 0 and self.simulation is None
 
     def _describe_search(self) -> str:
         figures = []
@@ -123,7 +134,8 @@ class SpecResult(JobResult):
             walks, depth, seed = self.simulation
             figures.append(f"up to {counted(walks, 'random walk')} of at most {depth:,} states, seed {seed}")
         elif self.distinct_states is not None and self.has_behaviours:
-            figures.append(("at least " if self.stopped else "") + counted(self.distinct_states, "distinct state"))
+            states = counted(self.distinct_states, "distinct state")
+            figures.append(f"at least {states}" if self.stopped and not self._is_explored else states)
         if self.generated_states is not None and self.has_behaviours:
             figures.append(f"{self.generated_states:,} generated")
         if self.depth and self.has_behaviours:
@@ -148,6 +160,7 @@ class SpecResult(JobResult):
             exit_code=self.exit_code,
             complete=self.holds,
             stopped=self.stopped,
+            evaluated=dict(self.evaluated),
             violation=self.failure and self.failure._asdict(),
             trace_length=self.trace and len(self.trace.actions),
             loop=self.trace and self.trace.loop,

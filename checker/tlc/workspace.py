@@ -9,10 +9,11 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import tempfile
 import zipfile
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
@@ -83,13 +84,6 @@ class Module:
         is_translated = translation is not None and "==" in translation[1]
         return bool(ALGORITHM.search(self.text)) and not is_translated and not re.search(r"\bNext\s*==", self.code)
 
-    def has_translation_of(self, translated: str) -> bool:
-        """Return whether the module has the variables and actions of this output of the PlusCal translator.
-
-        The order of tokens, and all from Next on, are ignored: they depend on the translator's version and options.
-        """
-        return _count_translation_tokens(self.text) == _count_translation_tokens(translated)
-
     def set_translation(self, text: str) -> None:
         """Replace the text by the output of the PlusCal translator."""
         found = TRANSLATION.search(text)
@@ -132,6 +126,12 @@ class Workspace:
         self.missing_proof_libraries = [
             name for name in PROOF_LIBRARIES if name in absent and not any(_has_module(jar, name) for jar in self.jars)
         ]
+
+    def copy(self) -> Workspace:
+        """Return a workspace for another run of a tool, with its own modules and a new folder inside this one's."""
+        other = deepcopy(self)
+        other.folder = Path(tempfile.mkdtemp(prefix="copy-", dir=self.folder))
+        return other
 
     def read_source(self, module: str) -> str:
         """Return the text of a module without its comments; nothing for one that is not the user's."""
@@ -215,13 +215,6 @@ def _extract_code(text: str) -> str:
         if not depth:
             return code[: mark.start()]
     return code
-
-
-def _count_translation_tokens(text: str) -> Counter[str]:
-    found = TRANSLATION.search(text)
-    code = re.split(r"\b(?:Terminating|Next)\s*==", blank_comments(found[1] if found else ""))[0]
-    code = re.sub(r"\bUNCHANGED (\w+)", r"\1' = \1", code.replace("VARIABLES", "VARIABLE"))
-    return Counter(re.findall(r"\w+|[^\s()]", code))
 
 
 def _read_module(path: Path) -> Module:

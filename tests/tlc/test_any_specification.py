@@ -60,9 +60,9 @@ ALGORITHM = "(* --algorithm A { variable x = 0; {\nup: x := x + 1;\ntest: assert
 PROOF = "INSTANCE TLAPS\nTHEOREM T ==\nASSUME NEW y PROVE y = y\n<1>1. y = y BY PTL\n<1> QED BY <1>1\nBig == x < 9"
 SPEC = "Spec == Init /\\ [][Next]_x\n"
 CASES = {
-    "holds": (COUNTER, ENDS, "", 0, "4 distinct states"),
+    "holds": (COUNTER, ENDS, "--invariant x<9", 0, "4 distinct states"),
     "deadlock": (COUNTER, BASE, "", 11, "no action is enabled after step 3"),
-    "no deadlock": (COUNTER, BASE, "--no-deadlock", 0, "holds"),
+    "no deadlock": (COUNTER, BASE, "--no-deadlock --invariant x<9", 0, "holds"),
     "initial state": (COUNTER, ENDS, "--invariant x>0", 12, "is false in the initial state"),
     "assertion": (COUNTER.replace("x + 1", 'x + 1 /\\ Assert(x < 2, "big")'), ENDS, "", 12,
                   'M.tla:6 fails after step 2: "big"'),
@@ -90,7 +90,7 @@ CASES = {
     "cut off": (COUNTER, ENDS + "INVARIANT\n\xa0Small", "", 151, "M.cfg:4: the character"),
     "definition as value": (COUNTER + "Three == 3", ENDS, "--constant N=Three --invariant Small", 12, "Small is false"),
     "local definition": (COUNTER + "I == LET K == 9 IN x < K", ENDS, "--constant K=1 --invariant I", 150, "K=1: "),
-    "misspelt constant": (COUNTER, ENDS + "CONSTANT Smal = 1", "", 0, "sets Smal"),
+    "misspelt constant": (COUNTER, ENDS + "CONSTANT Smal = 1", "--invariant x<9", 0, "sets Smal"),
     "outdated PlusCal": (ALGORITHM + "\\* BEGIN TRANSLATION\n" + COUNTER + "\\* END TRANSLATION", ENDS, "",
                          3, "differs"),
     "symmetry": ("CONSTANT P\nVARIABLE x\nSpec == x \\in P /\\ [][x' \\in P]_x\n"

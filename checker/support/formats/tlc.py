@@ -94,6 +94,7 @@ TLC_SPEC = Format(
         "exit_code": "the exit code of the command",
         "complete": "whether all states were explored",
         "stopped": "why the verdict is incomplete, or null",
+        "evaluated": "for each formula, the states or steps on which it could have failed; empty unless TLC finished",
         **VIOLATION_FIELDS,
         "trace_length": "steps of the counterexample, or null",
         "distinct_states": "as TLC last reported them, or null",

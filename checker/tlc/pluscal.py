@@ -1,0 +1,178 @@
+"""Translates PlusCal algorithms that have no translation, and finds translations that differ from their algorithm.
+
+TLC checks only the translation. To see whether that is up to date, the algorithm is translated again, and the syntax
+trees of both translations are compared. The checksums in BEGIN TRANSLATION do not serve: many files have none, they
+depend on the translator's version, and that of a `--fair algorithm` is always the same.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable
+from typing import NamedTuple
+
+from precede.checker.support.errors import SpecificationError
+from precede.checker.support.files import read_text
+from .spec_tools import Tools
+from .syntax_tree import (
+    CONJUNCTIONS,
+    DISJUNCTIONS,
+    Level,
+    Node,
+    SyntaxTree,
+    body_of,
+    level_of,
+    name_of,
+    operands_of,
+    parse_module,
+    span_of,
+)
+from .workspace import ALGORITHM, MAX_MODULE_BYTES, TRANSLATION, Module, Workspace
+
+ASSERTION_PLACE = re.compile(r"(?<=Failure of assertion at )[^\"]*")
+"""The line and column in the message of an `assert`, which change with every line that is added above it."""
+FAIRNESS = "the fairness of Spec"
+MAX_CAUSE = 300
+
+
+class Divergence(NamedTuple):
+    """The translation in a `file` may not be that of its algorithm. `cause` says where they differ."""
+
+    file: str
+    cause: str
+    is_only_fairness: bool = False
+
+    @property
+    def warning(self) -> str:
+        """The note for the user, with the remedies."""
+        text = f"the translation in {self.file} differs from its PlusCal algorithm ({self.cause}): translate it again"
+        if self.is_only_fairness:
+            text += "; or, if the translator had an option such as -wf, write (* PlusCal options (wf) *) in the file"
+        return f"{text}; or, if it was edited by hand, remove the line BEGIN TRANSLATION"
+
+
+def translate_missing(tools: Tools, workspace: Workspace) -> list[str]:
+    """Translate each algorithm that has no translation, and return the names of those files.
+
+    Raises SpecificationError for a mistake in an algorithm.
+    """
+    modules = [module for module in workspace.modules.values() if module.lacks_translation]
+    for module in modules:
+        module.set_translation(_translate(tools, workspace, module))
+    return [module.path.name for module in modules]
+
+
+def find_divergences(tools: Tools, workspace: Workspace) -> list[Divergence]:
+    """Compare each translation in the user's files with a new one of its algorithm."""
+    found = [
+        _compare_translations(tools, workspace, name)
+        for name, module in workspace.modules.items()
+        if ALGORITHM.search(module.text) and TRANSLATION.search(module.text) and not module.translation
+    ]
+    return [divergence for divergence in found if divergence]
+
+
+def _translate(tools: Tools, workspace: Workspace, module: Module, *options: str) -> str:
+    """Return the text of a module with a new translation of its algorithm."""
+    file = workspace.folder / module.path.name
+    file.write_text(module.text, encoding="utf-8")
+    done = tools.run_tool(workspace, "pcal.trans", ["-nocfg", *options, file.name])
+    if done.returncode:
+        cause = " ".join((done.stdout + done.stderr).rpartition("error:")[2].split()).removeprefix("-- ")
+        line = re.search(r"line (\d+)", cause)
+        place = f"{module.path}:{line[1]}" if line else module.path
+        raise SpecificationError(f"{place}: PlusCal: {cause[:MAX_CAUSE]}")
+    return read_text(file, "specification", MAX_MODULE_BYTES)
+
+
+def _compare_translations(tools: Tools, workspace: Workspace, name: str) -> Divergence | None:
+    module, renewed = workspace.modules[name], workspace.copy()
+    file = module.path.name
+    try:
+        # -label adds missing labels, as the author's translator may have done; it changes nothing if none is missing.
+        text = _translate(tools, renewed, module, "-label")
+    except SpecificationError as error:
+        return Divergence(file, f"this translator refuses it: {error}")
+    if _extract_translation(text) == _extract_translation(module.text):
+        return None
+    renewed.modules[name].text = text
+    old, new = (_read_definitions(tools, version, name) for version in (workspace, renewed))
+    if old is None or new is None:
+        return Divergence(file, "the module cannot be parsed with a new translation")
+    # A definition that only the old translation has is harmless: a definition that uses it differs too.
+    changed = [defined for defined in new if old.get(defined) != new[defined]]
+    return Divergence(file, f"in {changed[0]}", is_only_fairness=changed == [FAIRNESS]) if changed else None
+
+
+def _extract_translation(text: str) -> str:
+    found = TRANSLATION.search(text)
+    return ASSERTION_PLACE.sub("", found[1]) if found else ""
+
+
+def _read_definitions(tools: Tools, workspace: Workspace, module: str) -> dict[str, Hashable] | None:
+    """Return the normal form of each definition in a module's translation, in the order of the text.
+
+    The key `FAIRNESS` has the fairness conditions of Spec, and "Spec" the rest of it.
+    """
+    text = workspace.modules[module].text
+    translation, tree = TRANSLATION.search(text), parse_module(tools, workspace, module)
+    if translation is None or tree is None:
+        return None
+    first, last = (text.count("\n", 0, offset) + 1 for offset in translation.span())
+    forms: dict[str, Hashable] = {}
+    for name, definition in sorted(tree.definitions.items(), key=lambda item: span_of(item[1])):
+        span = span_of(definition)
+        if span.module != module or not first <= span.line <= last or name == "Terminating":
+            continue
+        if name == "Spec":
+            conjuncts = _flatten(tree, body_of(definition), CONJUNCTIONS)
+            fairness = [
+                part for part in conjuncts if level_of(part) == Level.TEMPORAL and tree.builtin_of(part) != "[]"
+            ]
+            forms[name] = tuple(_normalize(tree, part) for part in conjuncts if part not in fairness)
+            forms[FAIRNESS] = tuple(_normalize(tree, part) for part in fairness)
+        elif name == "vars":  # newer translators put pc first
+            forms[name] = frozenset(_normalize(tree, part) for part in operands_of(body_of(definition)))
+        else:
+            forms[name] = _normalize(tree, definition)
+    return forms
+
+
+def _normalize(tree: SyntaxTree, node: Node) -> Hashable:
+    """Return a node as nested tuples, without what depends on its layout or on the version of the translator."""
+    builtin, operator = tree.builtin_of(node), tree.operator_of(node)
+    for junction in (CONJUNCTIONS, DISJUNCTIONS):
+        if builtin in junction:
+            parts = tuple(_normalize(tree, part) for part in _flatten(tree, node, junction))
+            return parts[0] if len(parts) == 1 else (junction, parts)
+    if unchanged := _list_unchanged(tree, node):
+        return "UNCHANGED", frozenset(_normalize(tree, variable) for variable in unchanged)
+    if operator is not None and name_of(operator) == "Terminating":  # older translators write it out in Next
+        return _normalize(tree, body_of(operator))
+    if node.tag == "StringValue":
+        return ASSERTION_PLACE.sub("", node.text or "")
+    if node.tag == "opDefs":  # those of a LET, which are not among the module's definitions
+        return tuple(_normalize(tree, definition) for definition in tree.follow_all(node, "*"))
+    if node.find("UID") is not None:
+        return "symbol", name_of(tree.follow(node))
+    children = [child for child in node if child.tag not in ("location", "level", "pre-comments", "leibniz")]
+    return node.tag, (node.text or "").strip(), tuple(_normalize(tree, child) for child in children)
+
+
+def _list_unchanged(tree: SyntaxTree, node: Node) -> list[Node]:
+    """Return the variables of `UNCHANGED <<x, y>>`, or of `x' = x`, which translators write in different places."""
+    builtin, operands = tree.builtin_of(node), operands_of(node)
+    if builtin == "UNCHANGED":
+        return _flatten(tree, operands[0], ("$Tuple",))
+    if builtin == "=" and tree.builtin_of(operands[0]) == "'":
+        primed, value = operands_of(operands[0])[0], operands[1]
+        if _normalize(tree, primed) == _normalize(tree, value):
+            return [value]
+    return []
+
+
+def _flatten(tree: SyntaxTree, node: Node, operators: tuple[str, ...]) -> list[Node]:
+    """Return the operands of nested applications of these built-in operators; just the node if it applies another."""
+    if tree.builtin_of(node) not in operators:
+        return [node]
+    return [part for operand in operands_of(node) for part in _flatten(tree, operand, operators)]

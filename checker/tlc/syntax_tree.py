@@ -1,0 +1,131 @@
+"""The syntax tree of a specification, as the parser SANY exports it in XML (sany.xsd in tla2tools.jar).
+
+A node is an XML element. Nearly every expression is an OpApplNode, which applies an operator to operands; that includes
+variables, quantifiers and bulleted lists. Its operator is a reference to a *symbol*: a definition, a declared constant
+or variable, a parameter, or a built-in operator.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from enum import IntEnum
+from typing import NamedTuple
+from xml.etree import ElementTree
+from xml.etree.ElementTree import Element as Node
+
+from .spec_tools import Tools
+from .workspace import Workspace
+
+DEFINITION = "UserDefinedOpKind"
+CONJUNCTIONS = ("\\land", "$ConjList")
+DISJUNCTIONS = ("\\lor", "$DisjList")
+VARIABLE_KIND = "3"
+"""The `kind` of a declaration that is a variable rather than a constant."""
+
+
+class Level(IntEnum):
+    """The level of an expression (Lamport, Specifying Systems, section 17.2)."""
+
+    CONSTANT = 0
+    STATE = 1
+    ACTION = 2
+    TEMPORAL = 3
+
+
+class Span(NamedTuple):
+    """Where a node is. Lines and columns count from 1, with a tab stop every 8 columns; the end is included."""
+
+    module: str
+    line: int
+    column: int
+    last_line: int
+    last_column: int
+
+
+class SyntaxTree:
+    """The tree of a module and all that it imports. `definitions` and `variables` are those visible in the module."""
+
+    def __init__(self, document: Node) -> None:
+        self._symbols = {entry.findtext("UID"): entry[-1] for entry in document.iterfind("context/entry")}
+        modules = {name_of(symbol): symbol for symbol in self._symbols.values() if symbol.tag == "ModuleNode"}
+        visible = self.follow_all(modules[document.findtext("RootModule", "")], "*[UID]")
+        self.symbols = {name_of(symbol): symbol for symbol in visible}
+        self.definitions = {name: symbol for name, symbol in self.symbols.items() if symbol.tag == DEFINITION}
+        self.variables = [name for name, symbol in self.symbols.items() if is_variable(symbol)]
+        self.assumptions = [symbol for symbol in visible if symbol.tag == "AssumeNode"]
+
+    def follow(self, reference: Node) -> Node:
+        """Return the symbol that a reference refers to."""
+        return self._symbols[reference.findtext("UID")]
+
+    def follow_all(self, node: Node, path: str) -> list[Node]:
+        """Return the symbols that the references at an XPath below a node refer to."""
+        return [self.follow(reference) for reference in node.iterfind(path)]
+
+    def operator_of(self, node: Node) -> Node | None:
+        """Return the symbol that a node applies; None for a literal, a LET and the like."""
+        return next(iter(self.follow_all(node, "operator/*")), None)
+
+    def builtin_of(self, node: Node) -> str:
+        """Return the name of the built-in operator that a node applies, such as "[]" or "$ConjList"; or ""."""
+        operator = self.operator_of(node)
+        return name_of(operator) if operator is not None and operator.tag == "BuiltInKind" else ""
+
+    def iter_dependencies(self, node: Node) -> Iterator[Node]:
+        """Yield each symbol that a node uses, directly or through definitions, once."""
+        seen, pending = set(), [node]
+        while pending:
+            current = pending.pop()
+            for symbol in self.follow_all(current, ".//operator/*") + self.follow_all(current, ".//argument/*"):
+                if symbol not in seen:
+                    seen.add(symbol)
+                    pending.append(symbol)
+                    yield symbol
+
+
+def parse_module(tools: Tools, workspace: Workspace, module: str) -> SyntaxTree | None:
+    """Return the tree of a module of the workspace; None if SANY does not export one, as after a syntax error."""
+    workspace.write()
+    offline = "-o"  # or the exporter would download the schema
+    done = tools.run_tool(workspace, "tla2sany.xml.XMLExporter", [offline, f"{module}.tla"])
+    start = done.stdout.find("<?xml")
+    if done.returncode or start < 0:
+        return None
+    # The exporter writes control characters of strings, such as "\f", which XML does not allow.
+    text = done.stdout[start:].replace("&#12;", " ").replace("\f", " ")
+    try:
+        return SyntaxTree(ElementTree.fromstring(text))
+    except (ElementTree.ParseError, KeyError):
+        return None
+
+
+def name_of(symbol: Node) -> str:
+    """Return the name of a symbol. That of a definition in a named instance has the form Instance!Name."""
+    return symbol.findtext("uniquename", "")
+
+
+def is_variable(symbol: Node) -> bool:
+    """Return whether a symbol is declared with VARIABLE."""
+    return symbol.tag == "OpDeclNode" and symbol.findtext("kind") == VARIABLE_KIND
+
+
+def level_of(node: Node) -> Level:
+    """Return the level that SANY gives a node, for which every parameter is a constant."""
+    return Level(int(node.findtext("level", "0")))
+
+
+def operands_of(node: Node) -> list[Node]:
+    """Return the operands of an application. That of a quantifier is its body."""
+    return node.findall("operands/*")
+
+
+def body_of(node: Node) -> Node:
+    """Return the body of a definition, a LET, a label or an instantiated formula."""
+    return node.findall("body/*")[0]
+
+
+def span_of(node: Node) -> Span:
+    """Return the place of a node in its module."""
+    paths = ("line/begin", "column/begin", "line/end", "column/end")
+    numbers = (int(node.findtext(f"location/{path}", "0")) for path in paths)
+    return Span(node.findtext("location/filename", ""), *numbers)
