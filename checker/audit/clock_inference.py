@@ -25,7 +25,7 @@ from .execution import Execution
 from .message_ids import replace_column
 from .readers.clock_parser import parse_clock
 from .readers.fields import parse_process_list
-from .readers.line_formats import parse_sentence_line
+from .readers.sentences import parse_sentence_line
 from .readers.vocabulary import Vocabulary
 from .tables import DELIVER, OTHER, SEND, shorten
 

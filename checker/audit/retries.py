@@ -1,4 +1,4 @@
-"""Recognise sends that repeat a message id as retries, in logs of events. `readers.spans` does the same for spans."""
+"""Recognise sends that repeat a message id as retries, in logs of events. For spans, see `readers.span_messages`."""
 
 from __future__ import annotations
 

@@ -26,6 +26,7 @@ from .readers import encodings, json_documents, ndjson, parquet_logs, precede_tr
 from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
 from .readers.fields import FieldLayout, unknown_field_error
 from .readers.records import Entry, build_events_table
+from .readers.span_conventions import choose_attributes
 from .tables import EVENTS, IGNORED
 
 __all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
@@ -108,17 +109,7 @@ def local_copies(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[Pat
 
 def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
     """Return the logs that `paths` name, directly or as folders, with their formats. Raises EnvironmentProblem."""
-    files: dict[Path, bool] = {}  # whether it was found in a folder
-    for path in paths:
-        if path.is_dir():
-            inside = sorted(_files_in(path, paths, reading))
-            if not inside:
-                raise EnvironmentProblem(f"{path}: a folder without logs")
-            files |= dict.fromkeys(inside, True) | files
-        else:
-            files[path] = False
-    if len(files) > MAX_LOGS:
-        raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
+    files = _list_files(paths, reading)
     names = Counter(path.name for path in files)
     endings = Counter(path.parts[-2:] for path in files)
     logs: list[Log] = []
@@ -131,11 +122,10 @@ def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
             form = detect_format(path, reading)
             has_no_host = form.parser and "process" not in form.layout.fields
             if has_no_host or (len(files) > 1 and form.layout.missing == ["process"]):
-                name = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
-                if endings[path.parts[-2:]] > 1:  # such as Kubernetes' POD/CONTAINER/0.log
-                    name = "/".join([*path.parts[-3:-1], path.stem])
-                form = replace(form, layout=replace(form.layout, process=escape_name(name)))
-            if is_inside and path.name[0] in "._" and form.format != SPANS and len(form.layout.missing) > 1:
+                process = _name_process(path, names, endings)
+                form = replace(form, layout=replace(form.layout, process=escape_name(process)))
+            is_hidden = is_inside and path.name.startswith((".", "_"))
+            if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
             original = reading.fetched.get(path)
             default = reading.together or (path.name if names[path.name] == 1 else str(original or path))
@@ -146,10 +136,39 @@ def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
     return _read_spans(logs, reading)
 
 
+def _list_files(paths: Sequence[Path], reading: ReadOptions) -> dict[Path, bool]:
+    """Return the files to read, each with whether it was only found in a folder, and not named by the user."""
+    files: dict[Path, bool] = {}
+    for path in paths:
+        if path.is_dir():
+            inside = sorted(_files_in(path, paths, reading))
+            if not inside:
+                raise EnvironmentProblem(f"{path}: a folder without logs")
+            for file in inside:
+                files.setdefault(file, True)
+        else:
+            files[path] = False
+    if len(files) > MAX_LOGS:
+        raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
+    return files
+
+
+def _name_process(path: Path, names: Counter[str], endings: Counter[tuple[str, ...]]) -> str:
+    """Name a process after its file, with as many folders as tell it from the other logs.
+
+    `names` counts the names of all logs, and `endings` their names together with those of their folders.
+    """
+    if endings[path.parts[-2:]] > 1:  # such as Kubernetes' POD/CONTAINER/0.log
+        return "/".join([*path.parts[-3:-1], path.stem])
+    return path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
+
+
 def _require_fields(logs: Sequence[Log], reading: ReadOptions) -> None:
     """Raise UsageError if --field names a field that the first records of no log have."""
+    if any(log.format == SPANS for log in logs):  # `choose_attributes` checks those
+        return
     layouts = [log.form.layout for log in logs]
-    for meaning, name in reading.fields.items() if all(log.format != SPANS for log in logs) else ():
+    for meaning, name in reading.fields.items():
         if name and meaning != "key" and not any(layout.sampled_fields(meaning) for layout in layouts):
             raise unknown_field_error(meaning, name, (name for layout in layouts for name in layout.examples))
 
@@ -165,22 +184,31 @@ def _read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
             files[log.number] = spans.read_span_file(log.path, log.number)
     if not files:
         return logs
-    attributes = spans.choose_attributes([span for file in files.values() for span in file.spans], reading.fields)
+    attributes = choose_attributes([span for file in files.values() for span in file.spans], reading.fields)
     ids = [{(span.trace, span.id, span.kind) for span in file.spans} for file in files.values()]
-    is_joined = reading.together or sum(map(len, ids)) == len(set().union(*ids))
-    for numbers in [list(files)] if is_joined else [[number] for number in files]:
-        name = reading.together or (f"spans of {len(numbers):,} files" if numbers[1:] else logs[numbers[0]].default)
-        events = spans.SpanEvents((span for number in numbers for span in files[number].spans), dict(attributes))
-        table = events.build_table(name, (line for number in numbers for line in files[number].broken))
-        layout = FieldLayout(events.names, examples={n: "" for names in events.names.values() for n in names})
-        table, start = table.sort_by("file"), 0
-        counts = Counter(table["file"].to_pylist())
-        for number in numbers:
-            logs[number] = replace(
-                logs[number], form=LogFormat(SPANS, layout), events=table.slice(start, counts[number])
-            )
-            start += counts[number]
+    has_repeated_ids = len(set().union(*ids)) < sum(map(len, ids))
+    if reading.together or not has_repeated_ids:
+        executions = [files]
+    else:
+        executions = [{number: file} for number, file in files.items()]
+    for parts in executions:
+        default = f"spans of {len(parts):,} files" if len(parts) > 1 else logs[min(parts)].default
+        for log in _convert_spans(logs, parts, dict(attributes), reading.together or default):
+            logs[log.number] = log
     return logs
+
+
+def _convert_spans(
+    logs: Sequence[Log], files: dict[int, spans.SpanFile], attributes: dict[str, list[str]], execution: str
+) -> Iterator[Log]:
+    """Yield the logs whose span `files` (by log number) form one execution, each with its share of the events."""
+    events = spans.SpanEvents((span for file in files.values() for span in file.spans), attributes)
+    table = events.build_table(execution, (line for file in files.values() for line in file.broken)).sort_by("file")
+    layout = FieldLayout(events.names, examples={name: "" for names in events.names.values() for name in names})
+    counts, start = Counter(table["file"].to_pylist()), 0
+    for number in files:
+        yield replace(logs[number], form=LogFormat(SPANS, layout), events=table.slice(start, counts[number]))
+        start += counts[number]
 
 
 def _files_in(folder: Path, given: Sequence[Path], reading: ReadOptions) -> Iterator[Path]:

@@ -47,8 +47,9 @@ from .readers.fields import STANDARD_LAYOUT, unknown_field_error
 from .readers.parquet_logs import PARQUET_MAGIC
 from .readers.records import Entry, Skipped, build_events_table, skip_line
 from .readers.shiviz import groups_to_record
+from .readers.span_conventions import choose_attributes
 from .readers.span_formats import Span
-from .readers.spans import SpanEvents, choose_attributes, parse_or_skip
+from .readers.spans import SpanEvents, parse_or_skip
 from .report import format_coverage, format_pair_count
 from .runner import group_by_execution
 from .sources import Log

@@ -11,14 +11,16 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
+from typing import NamedTuple
 
 from precede.checker.spark.hdfs import HdfsPath
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import shorten
-from . import clock_lines, encodings, json_documents, line_formats, parquet_logs, precede_traces, shiviz
+from . import clock_lines, csv_tables, encodings, json_documents, line_formats, parquet_logs, precede_traces, shiviz
 from .encodings import Line
 from .fields import LINE, STANDARD_LAYOUT, FieldLayout, infer_layout
 from .records import Entry
+from .sentences import parse_sentence_line
 from .shiviz import KNOWN_PARSERS, resolve_parser
 from .span_formats import SPANS_MARKER
 from .vocabulary import Vocabulary
@@ -28,13 +30,17 @@ SPANS, PARQUET, SHIVIZ, TRACE = "OpenTelemetry", "Parquet", "ShiViz", "trace"
 LINE_READERS: dict[str, line_formats.LineReader] = {
     NDJSON: line_formats.parse_json_line,
     PAIRS: line_formats.parse_key_values,
-    SENTENCES: line_formats.parse_sentence_line,
+    SENTENCES: parse_sentence_line,
 }
 SAMPLE_LINES = 2000
 MAX_SAMPLE_LINE_LENGTH = 100_000
 TAIL_BYTES = 2**16
 MAX_SAMPLE_SIZE = 2**20
 """The limit on the total number of characters in the sampled lines."""
+EMBEDDED_PARSER_LINES = 2
+"""A log for ShiViz may begin with its own expression and delimiter."""
+TLC_CLOCK_MARKER = '\n/\\ Clock = "'
+"""A variable in the traces that TLC writes for ShiViz."""
 
 
 @dataclass
@@ -74,7 +80,7 @@ class LogFormat:
 
     format: str
     layout: FieldLayout = STANDARD_LAYOUT
-    header: line_formats.CsvHeader | None = None
+    header: csv_tables.CsvHeader | None = None
     clock_layout: clock_lines.ClockLayout | None = None
     parser: shiviz.Parser | None = None
     skip: int = 0
@@ -82,9 +88,9 @@ class LogFormat:
     def read_entries(self, lines: Iterable[Line], default: str = "") -> Iterator[Entry]:
         """Parse the lines into entries, for the formats that are read line by line."""
         if self.header:
-            return line_formats.read_csv_entries(self.header, lines, self.layout.words)
+            return csv_tables.read_csv_entries(self.header, lines, self.layout.words)
         if self.clock_layout:
-            body = [line for line in lines if line[0] > self.skip]
+            body = [(number, line) for number, line in lines if number > self.skip]
             return clock_lines.read_entries(self.clock_layout, body, self.layout.words, default)
         return line_formats.read_entries(LINE_READERS[self.format], lines, self.layout.words)
 
@@ -99,27 +105,46 @@ def detect_format(path: Path, options: ReadOptions) -> LogFormat:
     head = encodings.read_head(path)
     if not head.strip():
         raise EnvironmentProblem(f"{path}: {'begins with nothing but blank lines' if head else 'an empty file'}")
-    skip = 2 * shiviz.has_embedded_parser(head)
+    skip = EMBEDDED_PARSER_LINES if shiviz.has_embedded_parser(head) else 0
     if options.parser:
         return parser_format(options.parser, options, skip)
-    if skip and head.split("\n", 2)[:2] not in ([KNOWN_PARSERS[name][0], ""] for name in ("chord", "simpledb")):
+    if skip and not _has_standard_parser(head):
         return parser_format(shiviz.read_embedded_parser(head, path), options, skip)
-    if options.format is None and '\n/\\ Clock = "' in head:
+    if options.format is None and TLC_CLOCK_MARKER in head:
         return parser_format(resolve_parser("ewd998", None), options)
     if has_spans(head, options):
-        if options.format is None and '"logRecords"' in head and 'Spans"' not in encodings.read_whole_text(path):
-            with suppress(EnvironmentProblem):
-                if not (logs := _document_format(path, options)).layout.missing:
-                    return logs
-        return LogFormat(SPANS)
+        return _detect_otlp_logs(path, head, options) or LogFormat(SPANS)
     if options.format == JSON or (options.format is None and json_documents.is_document(head)):
         return _document_format(path, options)
-    for marker in ("", "{") if "{" in head else ("",):  # the second attempt skips a long preamble
-        blocks = islice(encodings.read_blocks(path), 1 if marker else 4)
-        lines = (x for block in blocks for x in encodings.split_block(*block) if x[0] > skip and marker in x[1])
-        if form := detect_line_format(sample := _sample_lines(lines), options, str(path)):
-            return _add_last_records(replace(form, skip=skip), sample, path, options)
-    raise EnvironmentProblem(_unknown_format_message(path, head, options))
+    form = _detect_from_lines(path, options, skip, blocks=4)
+    if form is None and "{" in head:  # JSON or clocks may follow a preamble that is longer than the sample
+        form = _detect_from_lines(path, options, skip, blocks=1, marker="{")
+    if form is None:
+        raise EnvironmentProblem(_unknown_format_message(path, head, options))
+    return form
+
+
+def _has_standard_parser(head: str) -> bool:
+    """Return whether a log embeds one of ShiViz's two usual expressions; the faster reader of clocks handles those."""
+    usual = [KNOWN_PARSERS[name] for name in ("chord", "simpledb")]
+    return head.split("\n", 2)[:2] in ([expression, ""] for expression, _ in usual)
+
+
+def _detect_otlp_logs(path: Path, head: str, options: ReadOptions) -> LogFormat | None:
+    """Return the format of an OTLP file that has no spans, but log records with events; None for any other."""
+    if options.format is None and '"logRecords"' in head and 'Spans"' not in encodings.read_whole_text(path):
+        with suppress(EnvironmentProblem):
+            form = _document_format(path, options)
+            return None if form.layout.missing else form
+    return None
+
+
+def _detect_from_lines(path: Path, options: ReadOptions, skip: int, blocks: int, marker: str = "") -> LogFormat | None:
+    """Detect a line format from those lines in a file's first `blocks` that contain `marker`."""
+    lines = (line for block in islice(encodings.read_blocks(path), blocks) for line in encodings.split_block(*block))
+    sample = _sample_lines((number, line) for number, line in lines if number > skip and marker in line)
+    form = detect_line_format(sample, options, str(path))
+    return _add_last_records(replace(form, skip=skip), sample, path, options) if form else None
 
 
 def _document_format(path: Path, options: ReadOptions) -> LogFormat:
@@ -148,16 +173,17 @@ def _add_last_records(form: LogFormat, sample: list[Line], path: Path, options: 
     with path.open("rb") as file:
         file.seek(max(0, path.stat().st_size - TAIL_BYTES))
         tail = file.read(TAIL_BYTES).decode(errors="replace").partition("\n")[2].replace("\r", "")
-    lines = [*sample, *encodings.split_block(sample[-1][0] + 1, tail)]
+    last_number, _ = sample[-1]
+    lines = [*sample, *encodings.split_block(last_number + 1, tail)]
     return replace(form, layout=_infer_entry_layout(form.read_entries(lines), options))
 
 
 def _sample_lines(lines: Iterable[Line]) -> list[Line]:
     found, size = [], 0
-    for line in islice(lines, SAMPLE_LINES):
-        if len(line[1]) <= MAX_SAMPLE_LINE_LENGTH or line[1].startswith('{"'):
-            found.append(line)
-            size += min(len(line[1]), MAX_SAMPLE_LINE_LENGTH)
+    for number, line in islice(lines, SAMPLE_LINES):
+        if len(line) <= MAX_SAMPLE_LINE_LENGTH or line.startswith('{"'):  # only JSON has events of any length
+            found.append((number, line))
+            size += min(len(line), MAX_SAMPLE_LINE_LENGTH)
         if size > MAX_SAMPLE_SIZE:
             break
     return found
@@ -167,7 +193,7 @@ def _unknown_format_message(path: Path, head: str, options: ReadOptions) -> str:
     if "\0" in head[:4096]:
         return f"{path}: a binary file, but neither Parquet nor gzip; unpack an archive, and save a spreadsheet as CSV"
     number, line = next(encodings.split_block(1, head[:MAX_SAMPLE_LINE_LENGTH]), (1, ""))
-    if "\n" not in head.strip() and line_formats.find_header([(number, line)], (), options.words):
+    if "\n" not in head.strip() and csv_tables.find_header([(number, line)], (), options.words):
         return f"{path}:{number}: a header without rows"
     tried = options.format or 'JSON, CSV with a header, key=value, a vector clock with its host, or "a sends m1 to b"'
     return (
@@ -183,40 +209,72 @@ def _infer_entry_layout(entries: Iterable[Entry], options: ReadOptions) -> Field
     return layout if 2 * len(records) > len(found) else replace(layout, has_other_output=False)
 
 
+class _Fit(NamedTuple):
+    """How well a format explains the sampled lines."""
+
+    form: LogFormat
+    records: int  # the lines that it parses
+    events: set[int]  # the numbers of those that are about messages
+
+    @property
+    def score(self) -> tuple[bool, int]:
+        """A format with events beats any without. Then the one wins that explains more lines."""
+        lines_per_event = self.form.clock_layout.lines if self.form.clock_layout else 1
+        return (True, len(self.events) * lines_per_event) if self.events else (False, self.records)
+
+
 def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -> LogFormat | None:
     """Return the format that parses most of these lines, or None if none fits. Raises EnvironmentProblem on a tie."""
-    matches: list[tuple[tuple[bool, int], set[int], LogFormat]] = []
-    for form in _candidate_formats(lines, options):
-        parsed = list(form.read_entries(lines))
-        entries = [entry for entry in parsed if isinstance(entry[1], dict)]
-        if options.format not in (None, form.format) or not entries:
-            continue
-        if not form.clock_layout:
-            form = replace(form, layout=_infer_entry_layout(parsed, options))
-        elif key := options.fields.get("key"):
-            form = replace(form, layout=replace(form.layout, fields={**form.layout.fields, "key": [key]}))
-        events = {number for number, record in entries if isinstance(record, dict) and _is_event(record, form)}
-        explained = len(events) * (form.clock_layout.lines if form.clock_layout else 1)
-        if events or form.format == NDJSON or 2 * len(entries) >= len(lines):
-            matches.append(((bool(events), explained or len(entries)), events, form))
-        if events and len(entries) >= len(lines) - 1 and form.format != PAIRS:
-            break
-    if not matches:
+    fits = list(_find_fits(lines, options))
+    if not fits:
         return None
-    score, events, best = max(matches, key=lambda one: one[0])
-    for other_score, others, other in matches:
-        if other_score == score and events and events.isdisjoint(others):
+    best = max(fits, key=lambda fit: fit.score)
+    _refuse_ambiguity(best, fits, name)
+    form = best.form
+    if form.format == PAIRS and "kind" in form.layout.missing:
+        # The verb may be in the text around the pairs. With an example of that, the report can suggest --parser.
+        prose = next((text for _, text in lines if options.words.find_verb(text)), None)
+        if prose:
+            return replace(form, layout=replace(form.layout, examples={**form.layout.examples, LINE: prose}))
+    return form
+
+
+def _find_fits(lines: Sequence[Line], options: ReadOptions) -> Iterator[_Fit]:
+    """Yield the formats that are plausible for these lines, until one explains all."""
+    for form in _candidate_formats(lines, options):
+        if options.format not in (None, form.format):
+            continue
+        fit = _measure_fit(form, lines, options)
+        # Without events, half of the lines must parse. Only JSON is so unmistakable that one line is enough.
+        if fit.records and (fit.events or form.format == NDJSON or 2 * fit.records >= len(lines)):
+            yield fit
+        # One line may be a header. Pairs also occur in sentences and beside clocks, which may explain more of a line.
+        if fit.events and fit.records >= len(lines) - 1 and form.format != PAIRS:
+            return
+
+
+def _measure_fit(form: LogFormat, lines: Sequence[Line], options: ReadOptions) -> _Fit:
+    """Parse the lines in a format, and infer the meanings of its fields."""
+    entries = list(form.read_entries(lines))
+    records = [(number, record) for number, record in entries if isinstance(record, dict)]
+    if not form.clock_layout:
+        form = replace(form, layout=_infer_entry_layout(entries, options)) if records else form
+    elif key := options.fields.get("key"):
+        form = replace(form, layout=replace(form.layout, fields={**form.layout.fields, "key": [key]}))
+    return _Fit(form, len(records), {number for number, record in records if _is_event(record, form)})
+
+
+def _refuse_ambiguity(best: _Fit, fits: Sequence[_Fit], name: str) -> None:
+    """Raise EnvironmentProblem if another format explains as many other lines, or two words fit as the host."""
+    for rival in fits:
+        if rival.score == best.score and best.events and best.events.isdisjoint(rival.events):
             raise EnvironmentProblem(
-                f"{name}: two formats explain equally many lines, {best.format} (such as line {min(events):,}) and "
-                f"{other.format} (line {min(others):,}); choose one with --format"
+                f"{name}: two formats explain equally many lines, {best.form.format} (such as line "
+                f"{min(best.events):,}) and {rival.form.format} (line {min(rival.events):,}); choose one with --format"
             )
-    if best.clock_layout and best.clock_layout.ambiguity:
+    if best.form.clock_layout and best.form.clock_layout.ambiguity:
         advice = "say which with --parser and (?<host>...) (?<clock>...)"
-        raise EnvironmentProblem(f"{name}: {best.clock_layout.ambiguity}; {advice}")
-    prose = next((text for _, text in lines if options.words.find_verb(text)), None) if best.format == PAIRS else None
-    if "kind" in best.layout.missing and prose:  # the verb is in the text around the pairs
-        best = replace(best, layout=replace(best.layout, examples={**best.layout.examples, LINE: prose}))
-    return best
+        raise EnvironmentProblem(f"{name}: {best.form.clock_layout.ambiguity}; {advice}")
 
 
 def _is_event(record: Mapping[str, object], form: LogFormat) -> bool:
@@ -232,7 +290,7 @@ def _candidate_formats(lines: Sequence[Line], options: ReadOptions) -> Iterator[
     """Yield the formats to try. Of two that parse the same lines, the earlier one extracts more information."""
     standard = replace(STANDARD_LAYOUT, words=options.words)
     yield LogFormat(NDJSON, standard)
-    if header := line_formats.find_header(lines, options.fields.values(), options.words):
+    if header := csv_tables.find_header(lines, options.fields.values(), options.words):
         yield LogFormat(CSV, standard, header=header)
     yield LogFormat(PAIRS, standard)
     if shape := clock_lines.infer_clock_layout(lines):

@@ -6,7 +6,8 @@ A *record* is the dict of one line's fields. A *layout* maps each *meaning* (pro
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import reduce
 from itertools import islice
 from typing import Any, NamedTuple
 from unicodedata import normalize
@@ -35,6 +36,8 @@ BATCH_SIZE = 50_000
 MAX_DEPTH = 3
 SPACE_TRANSLATION = {0xA0: " ", 0x202F: " ", 0x200B: "", 0xFEFF: ""}
 STRING_LIST = pa.list_(pa.string())
+
+Converter = Callable[[pa.ChunkedArray], pa.ChunkedArray]
 
 
 class Skipped(NamedTuple):
@@ -70,10 +73,12 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
     parts, rest = [EVENTS.empty_table()], iter(entries)
     while batch := list(islice(rest, BATCH_SIZE)):
         records = [record for _, record in batch if isinstance(record, dict)]
+        # The key may have a second meaning, such as the destination. That comes later, and so decides the conversion.
+        meanings = sorted(layout.fields, key=lambda meaning: meaning != "key")
         columns = {
             name: _to_arrow_array([record.get(name) for record in records], meaning)
-            for meaning, names in sorted(layout.fields.items(), key=lambda item: item[0] != "key")
-            for name in names
+            for meaning in meanings
+            for name in layout.fields[meaning]
         }
         lines = [line for line, record in batch if isinstance(record, dict)]
         parts.append(normalise_table(pa.table(columns), lines, file, default, layout))
@@ -122,6 +127,27 @@ def _normalise_unicode(text: str) -> str:
     return normalize("NFC", text) if len(text) <= MAX_TEXT_LENGTH else text
 
 
+class _Columns(NamedTuple):
+    """A table of a log's fields, whose columns are read by their meanings."""
+
+    table: pa.Table
+    layout: FieldLayout
+
+    def has(self, meaning: str) -> bool:
+        """Return whether the layout has a field with this meaning; the table may still lack it."""
+        return bool(self.layout.fields.get(meaning))
+
+    def names(self, meaning: str) -> list[str]:
+        """Return the table's columns with this meaning."""
+        return [name for name in self.layout.fields.get(meaning, ()) if name in self.table.column_names]
+
+    def read(self, meaning: str, convert: Converter | None = None) -> pa.ChunkedArray:
+        """Return each row's first value with this meaning, or null; as trimmed strings unless `convert` is given."""
+        convert = convert or _to_trimmed_strings
+        found = [convert(self.table[name]) for name in self.names(meaning)]
+        return pc.coalesce(*found) if found else convert(pa.chunked_array([pa.nulls(self.table.num_rows, pa.string())]))
+
+
 def normalise_table(
     table: pa.Table, lines: Any, file: int, default: str, layout: FieldLayout = STANDARD_LAYOUT
 ) -> pa.Table:
@@ -129,82 +155,120 @@ def normalise_table(
     rows = table.num_rows
     if not rows:
         return EVENTS.empty_table()
+    fields = _Columns(table, layout)
+    word, message, clock = fields.read("kind"), fields.read("message"), fields.read("clock")
+    kind, has_id, has_clock = _to_kinds(word, layout.words), _valid_mask(message), _valid_mask(clock)
+    is_message = (kind > OTHER) & (kind != UNCLEAR)
+    sender, time = fields.read("sender"), fields.read("time", _to_times)
+    destinations, has_bad_destinations = _drop_unusable_lists(fields.read("destinations", _to_destination_lists))
+    process = _read_processes(fields, is_message & (kind != SEND), sender, destinations)
+    execution = pc.fill_null(fields.read("execution"), default)
+    text = pc.utf8_slice_codeunits(fields.read("text"), 0, MAX_TEXT_LENGTH)
 
-    def column(meaning: str, convert: Any = _to_trimmed_strings) -> pa.ChunkedArray:
-        found = [convert(table[name]) for name in layout.fields.get(meaning, ()) if name in table.column_names]
-        return pc.coalesce(*found) if found else convert(pa.chunked_array([pa.nulls(rows, pa.string())]))
-
-    word, message, clock, sender = column("kind"), column("message"), column("clock"), column("sender")
-    kind = _to_kinds(word, layout.words)
-    has_id, has_clock, is_message = _valid_mask(message), _valid_mask(clock), (kind > OTHER) & (kind != UNCLEAR)
-    dests, bad_dests = _drop_unusable_lists(column("destinations", _to_destination_lists))
-    process = column("process")
-    if layout.has_both_ends and not layout.sampled_fields("process"):
-        process = pc.if_else(is_message & (kind != SEND), pc.binary_join(dests, ","), sender)
-    if layout.process:
-        process = pc.fill_null(process, layout.process)
-    execution, time = pc.fill_null(column("execution"), default), column("time", _to_times)
-    bad_time = _valid_mask(column("time")) & ~_valid_mask(time) if time.null_count else False
-    longest = pc.max_element_wise(*map(pc.utf8_length, (process, message, execution))).to_numpy()
-    text = pc.utf8_slice_codeunits(column("text"), 0, MAX_TEXT_LENGTH)
-    is_failure = (kind == UNCLEAR) | (kind == OTHER)  # a line of its own that says that a handler failed
-    if is_failure.any():
-        failures = [one for one in pc.unique(word.filter(is_failure)).drop_null().to_pylist() if says_failure(one)]
-        failures = [one for one in failures if one.lower() not in layout.words.custom]
-        is_failure &= has_id & np.asarray(pc.is_in(word, pa.array(failures, pa.string())))
-        kind[is_failure] = OTHER
-    kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER
+    is_failure = _find_failure_lines(word, kind, layout.words) & has_id
+    kind[is_failure] = OTHER
+    kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER  # a clock stands for the id; an unknown verb needs one
     kind[~_valid_mask(process) & ~has_clock & ((kind == OTHER) | ~_valid_mask(word))] = IGNORED
+    longest_name = pc.max_element_wise(*map(pc.utf8_length, (process, message, execution))).to_numpy()
     for is_wrong, why in (
         (~_valid_mask(process), "no process (host) is named"),
         (is_message & ~has_id & ~has_clock, "no message id"),
-        (longest > MAX_NAME_LENGTH, f"a name of more than {MAX_NAME_LENGTH} characters"),
+        (longest_name > MAX_NAME_LENGTH, f"a name of more than {MAX_NAME_LENGTH} characters"),
     ):
         if (is_broken := is_wrong & (kind >= OTHER)).any():
             kind[is_broken] = BROKEN
             text, execution = pc.if_else(is_broken, why, text), pc.if_else(is_broken, default, execution)
-    channel, partition = column("channel"), column("partition")
+
+    unusable = np.where(has_bad_destinations, UNUSABLE_BITS["destinations"], 0)
+    if time.null_count:
+        unusable[_valid_mask(fields.read("time")) & ~_valid_mask(time)] |= UNUSABLE_BITS["time"]
+    topic = fields.read("channel")
     other_word = pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None)
     columns = {
         "execution": execution,
         "process": process,
         "kind": pa.array(kind),
         "message": pc.if_else((kind > OTHER) | is_failure, message, None),
-        "destinations": dests,
+        "destinations": destinations,
         "time": time,
         "clock": clock,
         "text": text,
         "file": pa.repeat(pa.scalar(file, pa.int32()), rows),
         "line": pa.array(lines, pa.int64()),
         "sender": sender,
-        "channel": pc.coalesce(pc.binary_join_element_wise(channel, partition, "/"), channel, partition),
-        "name": column("name"),
+        "channel": _join_with_slash(topic, fields.read("partition")),
+        "name": fields.read("name"),
         "word": pc.utf8_slice_codeunits(other_word, 0, MAX_WORD_LENGTH),
-        "unusable": pa.array(bad_time * UNUSABLE_BITS["time"] + bad_dests * UNUSABLE_BITS["destinations"], pa.int8()),
+        "unusable": pa.array(unusable, pa.int8()),
+        "key": _read_keys(fields, text, topic),
+        "instance": _read_instances(fields),
+        "end": _read_ends(fields, time),
+        "failed": _read_failures(fields, is_failure),
+        **{name: fields.read(name) for name in ("group", "service", "namespace", "trace") if fields.has(name)},
     }
-    for meaning in ("key", "group", "service", "namespace", "trace", "end"):
-        if layout.fields.get(meaning):
-            columns[meaning] = column(meaning, _to_times if meaning == "end" else _to_trimmed_strings)
-    instances = [_to_trimmed_strings(table[n]) for n in layout.fields.get("instance", ()) if n in table.column_names]
-    for one in instances:
-        known = columns.get("instance", pa.nulls(rows, pa.string()))
-        columns["instance"] = pc.coalesce(pc.binary_join_element_wise(known, one, "/"), known, one)
-    if layout.fields.get("duration"):
-        duration = _to_time_unit(column("duration", _to_times), layout.fields["duration"][0], time)
-        columns["end"] = pc.coalesce(columns.get("end", pa.nulls(rows, pa.float64())), pc.add(time, duration))
-    if "key" in columns and not layout.sampled_fields("key") and text.null_count < rows:  # such as "send m1 cart=7"
-        pattern = rf"(?:^|[\s,;(])\Q{layout.fields['key'][0].replace(chr(92), '')}\E(?:=|: ?)(?P<key>[^\s,;)]+)"
-        columns["key"] = pc.coalesce(columns["key"], pc.struct_field(pc.extract_regex(text, pattern), "key"))
-    if is_failure.any():
-        columns["failed"] = pa.array(is_failure, mask=~is_failure)
-    if "key" in columns and is_partition(layout.fields["key"][0]):
-        columns["key"] = pc.coalesce(pc.binary_join_element_wise(channel, columns["key"], "/"), columns["key"])
-    for name in layout.fields.get("status", ()):
-        if name in table.column_names:
-            failed = _to_failures(name, _to_trimmed_strings(table[name]))
-            columns["failed"] = pc.coalesce(columns["failed"], failed) if "failed" in columns else failed
-    filled = {name: one for name, one in columns.items() if one.null_count < rows}  # empty ones share their memory
+    # Empty columns are left out, so that they share their memory.
+    filled = {name: one for name, one in columns.items() if one is not None and one.null_count < rows}
     return tables.events_from_columns(filled, rows)
+
+
+def _read_processes(
+    fields: _Columns, is_incoming: Any, sender: pa.ChunkedArray, destinations: pa.ChunkedArray
+) -> pa.ChunkedArray:
+    """Return the process of each row. In a log with only `from` and `to`, the kind of event says which it is."""
+    layout = fields.layout
+    if layout.has_both_ends and not layout.sampled_fields("process"):
+        process = pc.if_else(is_incoming, pc.binary_join(destinations, ","), sender)
+    else:
+        process = fields.read("process")
+    return pc.fill_null(process, layout.process) if layout.process else process
+
+
+def _find_failure_lines(word: pa.ChunkedArray, kind: Any, words: Vocabulary) -> Any:
+    """Return a mask of the rows whose verb, such as `failed` or `nack`, says that a handler failed."""
+    is_other = (kind == UNCLEAR) | (kind == OTHER)
+    if not is_other.any():
+        return is_other
+    verbs = pc.unique(word.filter(is_other)).drop_null().to_pylist()
+    failures = [verb for verb in verbs if says_failure(verb) and verb.lower() not in words.custom]
+    return is_other & np.asarray(pc.is_in(word, pa.array(failures, pa.string())))
+
+
+def _join_with_slash(first: pa.ChunkedArray, second: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Return "first/second" for each row, or whichever of the two it has."""
+    return pc.coalesce(pc.binary_join_element_wise(first, second, "/"), first, second)
+
+
+def _read_keys(fields: _Columns, text: pa.ChunkedArray, topic: pa.ChunkedArray) -> pa.ChunkedArray | None:
+    if not fields.has("key"):
+        return None
+    name, keys = fields.layout.fields["key"][0], fields.read("key")
+    if not fields.layout.sampled_fields("key") and text.null_count < len(text):  # it may be in "send m1 cart=7"
+        literal = name.replace("\\", "")  # a backslash could end the quotation \Q...\E
+        pattern = rf"(?:^|[\s,;(])\Q{literal}\E(?:=|: ?)(?P<key>[^\s,;)]+)"
+        keys = pc.coalesce(keys, pc.struct_field(pc.extract_regex(text, pattern), "key"))
+    return pc.coalesce(pc.binary_join_element_wise(topic, keys, "/"), keys) if is_partition(name) else keys
+
+
+def _read_instances(fields: _Columns) -> pa.ChunkedArray | None:
+    """Join all fields that name a replica, such as its host and its process id."""
+    parts = [_to_trimmed_strings(fields.table[name]) for name in fields.names("instance")]
+    return reduce(_join_with_slash, parts) if parts else None
+
+
+def _read_ends(fields: _Columns, time: pa.ChunkedArray) -> pa.ChunkedArray | None:
+    """Return when each handler ended, from its end or else its duration."""
+    ends = [fields.read("end", _to_times)] if fields.has("end") else []
+    if fields.has("duration"):
+        duration = _to_time_unit(fields.read("duration", _to_times), fields.layout.fields["duration"][0], time)
+        ends.append(pc.add(time, duration))
+    return pc.coalesce(*ends) if ends else None
+
+
+def _read_failures(fields: _Columns, is_failure_line: Any) -> pa.ChunkedArray | None:
+    """Return whether each row reports a failure, by its verb or its status; null where it says nothing."""
+    reports = [pa.array(is_failure_line, mask=~is_failure_line)] if is_failure_line.any() else []
+    reports += [_to_failures(name, _to_trimmed_strings(fields.table[name])) for name in fields.names("status")]
+    return pc.coalesce(*reports) if reports else None
 
 
 def _to_time_unit(durations: pa.ChunkedArray, name: str, times: pa.ChunkedArray) -> pa.ChunkedArray:
@@ -220,7 +284,8 @@ def _to_failures(name: str, values: pa.ChunkedArray) -> pa.ChunkedArray:
     if name in ("error", "failed", "err", "exception"):
         is_failed = pc.invert(pc.is_in(values, pa.array(["false", "0", "none", "null", "nil", "no", "-"])))
     else:
-        is_failed = pc.is_in(values, pa.array([*FAILURE_WORDS, "false", *["0", "no"] * (name in ("ok", "success"))]))
+        negations = ["false", "0", "no"] if name in ("ok", "success") else ["false"]  # `status=0` is a success
+        is_failed = pc.is_in(values, pa.array([*FAILURE_WORDS, *negations]))
         is_failed = pc.or_(is_failed, pc.match_substring_regex(values, r"^5\d\d$"))  # as in HTTP
     return pc.if_else(pc.is_valid(values), is_failed, None)
 

@@ -1,0 +1,121 @@
+"""The OpenTelemetry conventions for messaging, old and new: which attributes mean what, and what a span does."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from precede.checker.support.errors import UsageError
+from ..tables import MAX_NAME_LENGTH
+from .fields import guess_key_field, to_string, unknown_field_error
+from .span_formats import CLIENT, CONSUMER, PRODUCER, Span
+
+Attributes = Mapping[str, Any]
+
+ATTRIBUTES = {
+    "process": ("service.name",),
+    "namespace": ("service.namespace", "k8s.namespace.name"),
+    "instance": (
+        "service.instance.id", "k8s.pod.name", "k8s.pod.uid", "host.name", "hostname", "host.id", "container.id",
+        "container.name", "faas.instance", "aws.ecs.task.id", "aws.ecs.task.arn", "aws.ecs.container.arn", "ip",
+        "process.pid", "client-uuid",
+    ),
+    "message": ("messaging.message.id", "messaging.message_id"),
+    "channel": (
+        "messaging.destination.name", "messaging.destination", "messaging.source.name", "message_bus.destination",
+        "kafka.topic", "rabbit.queue", "jms.queue", "jms.topic",
+    ),
+    "partition": (
+        "messaging.destination.partition.id", "messaging.kafka.destination.partition",
+        "messaging.kafka.source.partition", "messaging.kafka.partition",
+    ),
+    "group": (
+        "messaging.consumer.group.name", "messaging.kafka.consumer.group", "messaging.kafka.consumer_group",
+        "messaging.destination.subscription.name", "messaging.rocketmq.client_group",
+        "messaging.eventhubs.consumer.group", "messaging.servicebus.destination.subscription_name",
+    ),
+    "status": ("celery.state",),
+    "execution": (),
+    "key": (),
+    "text": (),
+}  # fmt: skip
+"""For each meaning that --field may set, the attributes that have it by default."""
+OFFSETS = ("messaging.kafka.offset", "messaging.kafka.message.offset")
+"""Kafka has no message ids, but an offset names a message within its partition."""
+OPERATIONS = {
+    "create": "create",
+    **dict.fromkeys(("send", "publish"), "send"),
+    **dict.fromkeys(("receive", "poll"), "receive"),
+    **dict.fromkeys(("process", "deliver"), "process"),
+    **dict.fromkeys(("settle", "ack", "nack", "commit", "complete", "abandon", "modack", "control"), "settle"),
+}
+"""The operation for each word that SDKs use for it."""
+OPERATION_ATTRIBUTES = ("messaging.operation.type", "messaging.operation", "messaging.operation.name")
+PRODUCING, CONSUMING = ("send", "create"), ("receive", "process")
+
+
+def choose_attributes(spans: Sequence[Span], overrides: Mapping[str, str]) -> dict[str, list[str]]:
+    """Return the attributes that these spans have for each meaning. Raises UsageError for an unusable --field."""
+    names = _list_attribute_names(spans)
+    chosen = {meaning: [name for name in usual if name in names] for meaning, usual in ATTRIBUTES.items()}
+    if "process" in overrides:  # the user's attribute alone tells processes apart; the service name still groups them
+        chosen |= {"namespace": [], "instance": [], "service": chosen["process"]}
+    messaging_names = _list_attribute_names(span for span in spans if find_operation(span))
+    chosen["key"] = guess_key_field([name for name in messaging_names if isinstance(name, str)])
+    for meaning, name in overrides.items():
+        if meaning not in ATTRIBUTES:
+            raise UsageError(f"--field {meaning}=... is not for spans; they have {', '.join(ATTRIBUTES)}")
+        if name and name not in names:
+            raise unknown_field_error(meaning, name, map(str, [*messaging_names, *names]))
+        chosen[meaning] = [name] if name else []
+    return chosen
+
+
+def _list_attribute_names(spans: Iterable[Span]) -> dict[str, None]:
+    return dict.fromkeys(name for span in spans for attributes in list_attribute_maps(span) for name in attributes)
+
+
+def list_attribute_maps(span: Span) -> list[Attributes]:
+    """Return the attributes of a span, and those of each of its links."""
+    return [span.attributes, *(attributes for _, _, attributes in span.links)]
+
+
+def find_operation(span: Span) -> str:
+    """Return create, send, receive, process or settle; an empty string for a span that is not about messages."""
+    for name in OPERATION_ATTRIBUTES:
+        if operation := OPERATIONS.get(str(span.attributes.get(name)).lower()):
+            is_mislabelled = span.kind == PRODUCER and operation == "receive"  # by Python's confluent-kafka
+            return "send" if is_mislabelled else operation
+    # Without the attribute, the name tells: "orders publish" in the old conventions, "publish orders" in the new.
+    words = span.name.lower().split() or [""]
+    named = OPERATIONS.get(words[0]) or OPERATIONS.get(words[-1]) or ""
+    if span.kind == CONSUMER:
+        return "receive" if named == "receive" and not span.is_zipkin else "process"
+    if span.kind == PRODUCER:
+        return "send"
+    is_broker_call = span.kind == CLIENT and "messaging.system" in span.attributes
+    return named if is_broker_call and named != "create" else ""
+
+
+def is_native_zipkin(span: Span) -> bool:
+    """Return whether a span comes from a tracer of Zipkin's own, and was not converted from OpenTelemetry."""
+    return span.is_zipkin and not any(str(name).startswith(("messaging.", "otel.")) for name in span.attributes)
+
+
+def find_batch_size(span: Span) -> str:
+    """Return the number of messages that a span says it has, as it spells it; an empty string if it does not say."""
+    return find_value(["messaging.batch.message_count"], span.attributes) or ""
+
+
+def find_value(names: Iterable[str], *holders: Attributes) -> str | None:
+    """Return the first value of one of the attributes `names`, in the first of the `holders` that has one."""
+    for holder in holders:
+        for name in names:
+            if (value := holder.get(name)) is not None and value != "":
+                return clean_text(to_string(value))
+    return None
+
+
+def clean_text(text: str) -> str:
+    """Return a text of bounded length that Arrow can store. JSON may hold lone surrogates, which UTF-8 cannot."""
+    return text[:MAX_NAME_LENGTH] if text.isascii() else text[:MAX_NAME_LENGTH].encode(errors="replace").decode()

@@ -1,0 +1,179 @@
+"""The structure of a set of spans: the process of each span, its parent, and what it does with messages."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from typing import NamedTuple
+
+from .fields import FAILURE_WORDS
+from .span_conventions import CONSUMING, OFFSETS, PRODUCING, Attributes, find_operation, find_value
+from .span_formats import CLIENT, CONSUMER, PRODUCER, SERVER, Span
+
+MAX_ANCESTORS = 50
+"""The most parents that are followed from one span. In a damaged file, the parents may form a cycle."""
+MAX_SHARING_SPANS = 9
+"""The most spans with one id that are considered as a parent, so that a file of equal ids takes linear time."""
+OTHER_SIDE = {SERVER: CLIENT, CONSUMER: PRODUCER}
+"""The kind of the remote span that causes a span of each kind."""
+
+InstanceValues = tuple[str | None, ...]
+"""A span's value of each attribute that may name its instance, such as the pod, the host and the process id."""
+
+
+class Service(NamedTuple):
+    """A service, which may run as several replicas."""
+
+    namespace: str | None
+    name: str
+
+
+class Process(NamedTuple):
+    """One replica of a service. `instance` is None if the spans show no other one."""
+
+    service: Service
+    instance: str | None
+
+
+class SpanGraph:
+    """The distinct spans in order of their start. `names` has the attributes for each meaning.
+
+    The attributes for "instance" that tell no replicas apart are removed from `names`.
+    """
+
+    def __init__(self, spans: Iterable[Span], names: dict[str, list[str]]) -> None:
+        self.names = names
+        self.spans = sorted(_merge_duplicates(spans), key=lambda span: span.start)
+        self.operation = {span: find_operation(span) for span in self.spans}
+        self.process = self._identify_processes()
+        self._by_id: dict[str, list[Span]] = defaultdict(list)
+        self._by_trace_and_id: dict[tuple[str, str], list[Span]] = defaultdict(list)
+        for span in self.spans:
+            self._by_id[span.id].append(span)
+            self._by_trace_and_id[_short_trace_id(span.trace), span.id].append(span)
+        self.parent = {span: parent for span in self.spans if (parent := self._find_parent(span))}
+
+    def value(self, meaning: str, *holders: Attributes) -> str | None:
+        """Return the value for a meaning, such as "key", from the first of the `holders` that has one."""
+        return find_value(self.names.get(meaning, ()), *holders)
+
+    def message_id(self, *holders: Attributes) -> str | None:
+        """Return the id of a message, or else "partition@offset"; None if the `holders` have neither."""
+        if id := self.value("message", *holders):
+            return id
+        offset = find_value(OFFSETS, *holders)
+        return f"{self.value('partition', *holders) or 0}@{offset}" if offset else None
+
+    def service(self, span: Span) -> Service:
+        """Return the service of a span."""
+        return self.process[span].service
+
+    def with_operation(self, operation: str) -> list[Span]:
+        """Return the spans that have this operation, in order of their start."""
+        return [span for span in self.spans if self.operation[span] == operation]
+
+    def has_failed(self, span: Span) -> bool:
+        """Return whether a span's status or one of its attributes reports a failure."""
+        status = (self.value("status", span.attributes) or "").lower()
+        return span.failed or bool(span.attributes.get("error.type")) or status in FAILURE_WORDS
+
+    def lookup(self, trace: str, id: str) -> list[Span]:
+        """Return the spans with an id; in Zipkin, both sides of a call or message may share one.
+
+        If the trace has none, as when a link lacks the trace id, the span id alone decides.
+        """
+        return self._by_trace_and_id.get((_short_trace_id(trace), id)) or self._by_id.get(id, [])[:2]
+
+    def local_ancestors(self, span: Span) -> Iterator[Span]:
+        """Yield the spans around a span in its process. The send of a message that it consumes is not around it."""
+        for _ in range(MAX_ANCESTORS):
+            parent = self.parent.get(span)
+            if parent is None or self.process[parent] != self.process[span]:
+                return
+            if self.operation[span] in CONSUMING and self.operation[parent] in PRODUCING:
+                return
+            yield parent
+            span = parent
+
+    def find_request(self, span: Span) -> Span:
+        """Return the outermost span around a span in its process, or the span itself."""
+        return [span, *self.local_ancestors(span)][-1]
+
+    def _find_parent(self, span: Span) -> Span | None:
+        other_side = OTHER_SIDE.get(span.kind)
+        if span.is_zipkin:  # a server or consumer may use the id of its client or producer, instead of a parent id
+            for other in self.lookup(span.trace, span.id)[:MAX_SHARING_SPANS]:
+                if other.kind == other_side:
+                    return other
+        if not span.parent:
+            return None
+        candidates = [other for other in self.lookup(span.trace, span.parent)[:MAX_SHARING_SPANS] if other is not span]
+
+        def implausibility(other: Span) -> tuple[bool, bool]:
+            # Of two spans with one id, the parent is the remote cause if there is one, else the side in this service.
+            return other.kind != other_side, self.service(other).name != self.service(span).name
+
+        return min(candidates, key=implausibility, default=None)
+
+    def _identify_processes(self) -> dict[Span, Process]:
+        """Return the process of each span. An instance is named by the attributes in which the replicas differ."""
+        attributes = self.names["instance"]
+        origins: dict[Span, tuple[Service, InstanceValues]] = {}
+        replicas: dict[Service, set[InstanceValues]] = defaultdict(set)
+        for span in self.spans:
+            own = span.attributes
+            name = self.value("process", own) or self.value("service", own) or "unknown_service"
+            service = Service(self.value("namespace", own), name)
+            values = tuple(find_value([attribute], own) for attribute in attributes)
+            origins[span] = service, values
+            replicas[service].add(values)
+        processes: dict[tuple[Service, InstanceValues], Process] = {}
+        used: set[int] = set()
+        for service, all_values in replicas.items():
+            chosen = _choose_telling_attributes(all_values, len(attributes))
+            used.update(chosen)
+            for values in all_values:
+                processes[service, values] = Process(service, "/".join(values[i] or "?" for i in chosen) or None)
+        self.names["instance"] = [attributes[i] for i in sorted(used)]
+        return {span: processes[origin] for span, origin in origins.items()}
+
+
+def _choose_telling_attributes(replicas: Collection[InstanceValues], count: int) -> list[int]:
+    """Return the indices of the attributes that each tell more replicas apart than those before them.
+
+    An attribute needs two different values. One that some spans merely lack would split a process in two.
+    """
+    chosen: list[int] = []
+    distinguished = 1
+    for i in range(count):
+        with_this = len({tuple(values[j] for j in (*chosen, i)) for values in replicas})
+        if with_this > distinguished and len({values[i] for values in replicas} - {None}) > 1:
+            chosen.append(i)
+            distinguished = with_this
+    return chosen
+
+
+def _short_trace_id(trace: str) -> str:
+    """Return the part of a trace id that all tracers keep: some have only its lower 64 bits, or drop leading zeros."""
+    return trace[-16:].lstrip("0")
+
+
+def _merge_duplicates(spans: Iterable[Span]) -> list[Span]:
+    """Return each span once: an exporter that retries writes it twice, and Zipkin reports late tags as a fragment."""
+    whole: dict[tuple[str, str, str, int], Span] = {}
+    fragments = []
+    for span in spans:
+        if span.is_zipkin and not span.start:
+            fragments.append(span)
+        else:
+            whole.setdefault((span.trace, span.id, span.kind, span.start), span)
+
+    def identify(span: Span) -> tuple[str, str, str]:
+        return span.trace, span.id, str(span.attributes.get("service.name"))
+
+    owners = {identify(span): span for span in whole.values()} if fragments else {}
+    for fragment in fragments:
+        if owner := owners.get(identify(fragment)):
+            owner.attributes = {**fragment.attributes, **owner.attributes}
+            owner.failed |= fragment.failed
+    return list(whole.values())

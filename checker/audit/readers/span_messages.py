@@ -1,0 +1,372 @@
+"""Find the messages in a set of spans: which span sent each, which spans consumed it, and which sends are retries.
+
+Tracers tie a consumer to its message in different ways. `MessageMatcher` has one method for each such rule.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from math import inf
+from typing import NamedTuple
+
+from ..tables import shorten
+from .span_conventions import Attributes, find_batch_size
+from .span_formats import CLIENT, CONSUMER, PRODUCER, Span
+from .span_graph import Service, SpanGraph
+
+# These limits keep the time linear in the size of a file that repeats one id, or has very many topics.
+MAX_MESSAGES_PER_ID = 50
+MAX_HANDLERS_PER_MESSAGE = 50
+MAX_OUTSIDE_SUBSCRIPTIONS = 50
+
+
+@dataclass(eq=False, slots=True)
+class Message:
+    """A message. Consumers refer to the span `context`; `send` is the span that sent it, if the log has one."""
+
+    context: Span
+    send: Span | None
+    attributes: Attributes
+    id: str | None
+    topic: str | None
+    original: Message | None = None
+    """The message of which this one is a retry."""
+    parts: dict[str, Message] = field(default_factory=dict)
+    """The messages by the ids that consumers give, if the send span has no id. It may have sent several."""
+    handlers: list[Span] = field(default_factory=list)
+    """The spans that consume it: first the receive spans, then the process spans, each in order of their start."""
+
+
+Consumed = dict[Message, Attributes]
+"""The messages of a consumer span, each with the attributes of the link to it."""
+
+
+class Attempt(NamedTuple):
+    """A consumer span with one of its messages. `copy` is what the span refers to: `message`, or a retry of it."""
+
+    span: Span
+    message: Message
+    copy: Message
+    link: Attributes
+
+
+class SpanProblem(NamedTuple):
+    """A consumer span that makes the audit incomplete, with a code of `PROBLEM_CODES` and an explanation."""
+
+    span: Span
+    code: str
+    text: str
+
+
+class MessageMatcher:
+    """The messages of some spans, matched with their consumers."""
+
+    def __init__(self, graph: SpanGraph) -> None:
+        self.graph = graph
+        self.messages: dict[Span, Message] = {}  # by each span to which a consumer may refer
+        self.consumed: dict[Span, Consumed] = {}
+        self.retried: set[tuple[Span, Message]] = set()  # handlers that publish their message again
+        self.outside: list[Span] = []  # handlers without any trace of a producer
+        self.problems: list[SpanProblem] = []
+        self._by_message_id: dict[str, list[Message]] = defaultdict(list)
+        self._find_sent_messages()
+        self._find_unlinked_creations()
+        # Receive spans come first, because a process span may take its message from the receive span around it.
+        for span in [*graph.with_operation("receive"), *graph.with_operation("process")]:
+            self._match_consumer(span)
+        self._merge_retries()
+        self._report_outside_messages()
+
+    def list_messages(self) -> list[Message]:
+        """Return each message once, without the twins that arise when a framework and its client trace one send."""
+        twins = set(self._find_twins())
+        return [message for message in dict.fromkeys(self.messages.values()) if message not in twins]
+
+    def find_attempts(self) -> Iterator[Attempt]:
+        """Yield each consumer span with each of its messages. Of nested handlers of a message, the innermost counts.
+
+        It is marked as failed if an outer handler of only that message has failed.
+        """
+        graph = self.graph
+        outer: set[tuple[Span, Message]] = set()
+        for span, messages in self.consumed.items():
+            if graph.operation[span] == "process" and messages:
+                for ancestor in graph.local_ancestors(span):
+                    if graph.operation[ancestor] == "process":
+                        outer.update((ancestor, message) for message in messages)
+                        span.failed |= ancestor.failed and len(self.consumed[ancestor]) == 1
+        for span, messages in self.consumed.items():
+            for message, link in messages.items():
+                if (span, message) not in outer:
+                    yield Attempt(span, message.original or message, message, link)
+
+    # The producers' side
+
+    def _add_message(self, context: Span, send: Span | None, link: Attributes) -> Message:
+        attributes = {**(send.attributes if send else {}), **context.attributes, **link}
+        id, topic = self.graph.message_id(link, context.attributes), self.graph.value("channel", attributes)
+        message = self.messages[context] = Message(context, send, attributes, id, topic)
+        if id:
+            self._by_message_id[id].append(message)
+        return message
+
+    def _find_sent_messages(self) -> None:
+        """Find the messages of each send span: those of the create spans to which it refers, or else one of its own."""
+        # Failed sends come last, so that a message that is sent again belongs to the send that succeeded.
+        for send in sorted(self.graph.with_operation("send"), key=lambda span: span.failed):
+            creations = self._find_creations(send)
+            for context, link in creations:
+                if context not in self.messages:
+                    self._add_message(context, send, link)
+            if len(creations) == 1:  # then a consumer may refer to either span
+                [(context, _)] = creations
+                self.messages[send] = self.messages[context]
+            elif not creations and send not in self.messages:
+                self._add_message(send, send, {})
+
+    def _find_creations(self, send: Span) -> list[tuple[Span, Attributes]]:
+        """Return the create spans among the links and the parent of a send span, each with its link's attributes."""
+        graph = self.graph
+        related: list[tuple[Span, Attributes]] = [
+            (target, link) for trace, id, link in send.links for target in graph.lookup(trace, id)[:1]
+        ]
+        if send in graph.parent:
+            related.append((graph.parent[send], {}))
+        return [(span, link) for span, link in related if self._is_creation(span, send)]
+
+    def _is_creation(self, span: Span, send: Span) -> bool:
+        """Return whether `span` only created a message of `send`.
+
+        SDKs from before the operation "create" give each message of a batch a producer span, and link to those from a
+        client span for the call to the broker.
+        """
+        graph = self.graph
+        is_unnamed = span.kind == PRODUCER and send.kind == CLIENT and graph.parent.get(send) is not span
+        return graph.operation[span] == "create" or (is_unnamed and graph.process[span] == graph.process[send])
+
+    def _find_unlinked_creations(self) -> None:
+        """Give each create span to which no send refers the send with its message id, or else the send around it."""
+        graph = self.graph
+        first_sends: dict[tuple[object, str | None], Span] = {}
+        for send in graph.with_operation("send"):
+            first_sends.setdefault((graph.process[send], graph.message_id(send.attributes)), send)
+        for span in graph.with_operation("create"):
+            if span in self.messages:
+                continue
+            id, parent = graph.message_id(span.attributes), graph.parent.get(span)
+            same_id = first_sends.get((graph.process[span], id)) if id else None
+            if same_id is not None and same_id in self.messages:
+                self.messages[span] = self.messages[same_id]
+            else:
+                self._add_message(span, parent if parent and graph.operation[parent] == "send" else None, {})
+
+    def _find_twins(self) -> Iterator[Message]:
+        """Yield the unhandled one of each two nested send spans that agree in topic and id, if the other is handled."""
+        graph = self.graph
+        for span, inner in self.messages.items():
+            parent = graph.parent.get(span)
+            if parent is None or not graph.operation[span] == graph.operation[parent] == "send":
+                continue
+            is_nested = graph.process[parent] == graph.process[span] and parent.start <= span.start <= parent.end
+            outer = self.messages.get(parent)
+            if not (
+                is_nested and outer and _may_be_equal(outer.topic, inner.topic) and _may_be_equal(outer.id, inner.id)
+            ):
+                continue
+            if _is_consumed(outer) != _is_consumed(inner):
+                yield inner if _is_consumed(outer) else outer
+
+    # The consumers' side
+
+    def _match_consumer(self, span: Span) -> None:
+        """Find the messages of a consumer span: by its links, else by its parent, else by its message id."""
+        found, has_lost_link = self._follow_links(span)
+        if not found and not has_lost_link:
+            found = self._follow_parent(span)
+        self._report_missing_sends(span, found, has_lost_link)
+        self._report_dropped_links(span, found)
+        self.consumed[span] = {message: link for message, link in found.items() if message.send}
+        for message in self.consumed[span]:
+            message.handlers.append(span)
+
+    def _follow_links(self, span: Span) -> tuple[Consumed, bool]:
+        """The current conventions: a link to each message. Also return whether a link leads to no known message.
+
+        A link within the process, such as one to the poll that fetched the message, is not expected to lead to one.
+        """
+        found: Consumed = {}
+        has_lost_link = False
+        for trace, id, link in span.links:
+            target = next(iter(self.graph.lookup(trace, id)), None)
+            if message := self._resolve(span, target, link):
+                found[message] = link
+            elif target is None or self.graph.process[target] != self.graph.process[span]:
+                has_lost_link = True
+        return found, has_lost_link
+
+    def _follow_parent(self, span: Span) -> Consumed:
+        """The old conventions and Zipkin: the parent is the send, or a consumer span that has just one message."""
+        if message := self._resolve(span, self.graph.parent.get(span), {}):
+            return {message: {}}
+        if self.graph.message_id(span.attributes):  # it names a message that the log lacks
+            return {}
+        around = next(filter(None, map(self.consumed.get, self.graph.local_ancestors(span))), {})
+        return around if len(around) == 1 else {}
+
+    def _resolve(self, span: Span, target: Span | None, link: Attributes) -> Message | None:
+        """Return the message that a consumer means by a reference to `target` (None: it is not in the log)."""
+        holders = (link,) if len(span.links) > 1 else (link, span.attributes)  # a batch has no id of its own
+        id = self.graph.message_id(*holders)
+        message = self.messages.get(target) if target else None
+        if message is None and id and (named := self._find_by_id(span, id, link, holders)):
+            return named
+        if message is None and target:
+            message = self._adopt_untraced_send(span, target)
+        if message and id and not message.id:  # as when the broker assigns ids, or one span sends a batch
+            part = Message(message.context, message.send, message.attributes, id, message.topic)
+            return message.parts.setdefault(id, part)
+        return message
+
+    def _find_by_id(self, span: Span, id: str, link: Attributes, holders: tuple[Attributes, ...]) -> Message | None:
+        """Without a propagated context: the message with the consumer's id; None if several services sent one."""
+        graph = self.graph
+        topic = graph.value("channel", link, span.attributes)
+        with_id = self._by_message_id.get(id, [])[:MAX_MESSAGES_PER_ID]
+        candidates = [message for message in with_id if message.topic == topic]
+        # The two ends may name a topic differently, as exchange and queue. But a bare number counts within its topic.
+        if not candidates and not (id.isdigit() and topic):
+            candidates = with_id
+        for meaning in ("partition", "key"):
+            value = graph.value(meaning, *holders)
+            candidates = [one for one in candidates if graph.value(meaning, one.attributes) == value] or candidates
+        senders = {graph.service(message.context) for message in candidates} - {graph.service(span)}
+        if len(senders) > 1:
+            return None
+
+        def own_and_later_last(message: Message) -> tuple[bool, int]:  # those are forwards or retries of the first
+            return graph.process[message.context] == graph.process[span], message.context.start
+
+        return min(candidates, key=own_and_later_last, default=None)
+
+    def _adopt_untraced_send(self, span: Span, target: Span) -> Message | None:
+        """A producer that passes its context on, but has no send span: its current span stands for the send."""
+        if self.graph.process[target] == self.graph.process[span] or self.graph.operation[target]:
+            return None
+        return self._add_message(target, target, {})
+
+    def _report_missing_sends(self, span: Span, found: Consumed, has_lost_link: bool) -> None:
+        if not all(message.send for message in found):
+            self.problems.append(SpanProblem(span, "unmatched-span", "its message has a create span, but no send span"))
+        elif has_lost_link:
+            self._report_unmatched(span)
+        elif not found and self._comes_from_outside(span):
+            self.outside.append(span)
+        elif not found and self._has_message(span):
+            self._report_unmatched(span)
+
+    def _report_unmatched(self, span: Span) -> None:
+        self.problems.append(SpanProblem(span, "unmatched-span", f"no send span was found for `{shorten(span.name)}`"))
+
+    def _report_dropped_links(self, span: Span, found: Consumed) -> None:
+        size = find_batch_size(span)
+        if span.dropped_links:
+            self.problems.append(SpanProblem(span, "dropped-links", f"{span.dropped_links} of its links were dropped"))
+        elif found and size.isdecimal() and int(size) > len(span.links) > 0:
+            text = f"{len(span.links)} links for {size[:20]} messages"
+            self.problems.append(SpanProblem(span, "dropped-links", text))
+
+    def _comes_from_outside(self, span: Span) -> bool:
+        """Return whether a handler has no trace of a producer, so that its message may come from outside the log."""
+        graph = self.graph
+        is_local = not span.parent or any(graph.local_ancestors(span))
+        return graph.operation[span] == "process" and is_local and not graph.message_id(span.attributes)
+
+    def _has_message(self, span: Span) -> bool:
+        """Return whether a consumer span certainly took a message; a poll may return empty."""
+        graph, parent = self.graph, self.graph.parent.get(span)
+        is_remote = bool(span.parent) and (parent is None or graph.process[parent] != graph.process[span])
+        is_identified = bool(graph.message_id(span.attributes)) or (is_remote and span.kind == CONSUMER)
+        return find_batch_size(span) != "0" and (graph.operation[span] == "process" or is_identified)
+
+    def _report_outside_messages(self) -> None:
+        """Report each handler in `outside` whose message may be an earlier one that its service seems not to handle."""
+        graph = self.graph
+        # A span inside or around a matched consumer span is part of that handler, and has no message of its own.
+        around = {outer for span, found in self.consumed.items() if found for outer in graph.local_ancestors(span)}
+        self.outside = [
+            span
+            for span in self.outside
+            if span not in around and not any(self.consumed.get(outer) for outer in graph.local_ancestors(span))
+        ]
+        earliest: dict[tuple[Service, str | None], float] = {}
+        for span in self.outside:
+            subscription = graph.service(span), graph.value("channel", span.attributes)
+            if subscription not in earliest:
+                is_affordable = len(earliest) < MAX_OUTSIDE_SUBSCRIPTIONS  # beyond that, assume the worst
+                earliest[subscription] = self._time_first_unhandled(*subscription) if is_affordable else 0
+            if earliest[subscription] <= span.start:
+                self._report_unmatched(span)
+
+    def _time_first_unhandled(self, service: Service, topic: str | None) -> float:
+        """Return when the first message was sent that may be on `topic`, and that no span of `service` consumes."""
+        on_topic = (message for message in self.messages.values() if _may_be_equal(message.topic, topic))
+        unhandled = (message for message in on_topic if service not in map(self.graph.service, message.handlers))
+        return min((message.context.start for message in unhandled), default=inf)
+
+    # Retries
+
+    def _merge_retries(self) -> None:
+        """Treat a send that repeats an id as the same message, if it comes from that message's sender or handler."""
+        graph = self.graph
+        for same_id in self._by_message_id.values():
+            sends = {message: message.send for message in same_id if message.send}
+            # The first send is the original, but one that failed and reached nobody does not fix the message's order.
+            order = {message: (send.failed and not message.handlers, send.start) for message, send in sends.items()}
+            originals: dict[tuple[object, ...], Message] = {}
+            for message in sorted(sends, key=order.__getitem__):
+                if self._merge_with_handled(message, sends[message]):
+                    continue
+                partition, key = (graph.value(meaning, message.attributes) for meaning in ("partition", "key"))
+                original = originals.setdefault((graph.service(sends[message]), message.topic, partition, key), message)
+                if original is not message:
+                    message.original = original
+
+    def _merge_with_handled(self, message: Message, send: Span) -> bool:
+        """Merge a message with the one whose handler publishes it again, and return whether there is one."""
+        for handler in self._find_spans_around(message, send):
+            for handled in self.consumed.get(handler, ()):
+                original = handled.original or handled
+                is_earlier_copy = handled.id == message.id and message not in (handled, original)
+                if is_earlier_copy and self._is_retry(message, send, handled, handler):
+                    message.original = original
+                    self.retried.add((handler, original))
+                    return True
+        return False
+
+    def _find_spans_around(self, message: Message, send: Span) -> Iterator[Span]:
+        """Yield the ancestors of a send. A retry may start a new trace, so also yield the id's running handlers."""
+        graph = self.graph
+        yield from graph.local_ancestors(send)
+        for other in self._by_message_id[message.id or ""][:MAX_MESSAGES_PER_ID]:
+            if other is not message:
+                for handler in other.handlers[:MAX_HANDLERS_PER_MESSAGE]:
+                    if handler.start <= send.start <= handler.end and graph.process[handler] == graph.process[send]:
+                        yield handler
+
+    def _is_retry(self, message: Message, send: Span, handled: Message, handler: Span) -> bool:
+        """Return whether a handler sends its message's id again in order to retry it, and not to forward it."""
+        consumers = {self.graph.service(span) for span in message.handlers}
+        comes_back = self.graph.service(send) in consumers
+        if message.topic == handled.topic and (comes_back or not consumers):
+            return True
+        return comes_back and (self.graph.has_failed(handler) or "retry" in (message.topic or "").lower())
+
+
+def _may_be_equal(first: str | None, second: str | None) -> bool:
+    return first is None or second is None or first == second
+
+
+def _is_consumed(message: Message) -> bool:
+    return bool(message.handlers or message.parts)
