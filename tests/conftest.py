@@ -1,15 +1,17 @@
 """Pytest configuration: selection of slow tests, and the shared browser and Spark session.
 
-Slow tests have the mark `sweep`. `@pytest.mark.sweep` marks a whole test; `@pytest.mark.sweep("ID")` and
-`pytest.param(..., marks=pytest.mark.sweep)` mark one case. Marked tests run with `pytest -m sweep`, and whenever they
-are named: `pytest PATH::TEST`. Shared helpers are in the folder `common`.
+A long test has one of the marks `slow`, `external` and `fuzz`, and with it the mark `sweep`. `@pytest.mark.slow` marks
+a whole test; `@pytest.mark.slow("ID")` and `pytest.param(..., marks=pytest.mark.slow)` mark one case. Marked tests run
+with `pytest -m sweep`, and whenever they are named: `pytest PATH::TEST`. Shared code is in the package `tests.common`.
 """
 
 from __future__ import annotations
 
 import compileall
 import os
+import re
 import signal
+import zlib
 from collections.abc import Iterable, Iterator
 from dataclasses import fields
 from pathlib import Path
@@ -32,7 +34,13 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 DEFAULT_MARK_EXPRESSION = "not sweep"
 """The mark expression that pyproject.toml sets."""
+SWEEP_KINDS = ("slow", "external", "fuzz")
 SIZE_FIELDS = ("processes", "sends")
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add --shard."""
+    parser.addoption("--shard", metavar="K/N", help="run only the K-th of N parts of the selected tests")
 
 
 def pytest_configure() -> None:
@@ -42,8 +50,15 @@ def pytest_configure() -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Apply `sweep` marks that name case ids, and keep slow tests that the command line names."""
+    """Apply marks that name case ids, select a shard, and keep long tests that the command line names."""
     _restrict_marks_to_cases(items)
+    for item in items:
+        if any(map(item.get_closest_marker, SWEEP_KINDS)):
+            item.add_marker("sweep")
+        elif item.get_closest_marker("sweep"):
+            item.add_marker("slow")  # so that the three kinds together are always the whole sweep
+    if shard := config.getoption("--shard"):
+        _select_shard(config, items, shard)
     named = [argument for argument in config.args if "::" in argument]
     if named and config.option.markexpr == DEFAULT_MARK_EXPRESSION:
         folder = config.invocation_params.dir
@@ -95,19 +110,29 @@ def browser() -> Iterator[Any]:
 
 
 def _restrict_marks_to_cases(items: Iterable[pytest.Item]) -> None:
-    """Remove `sweep("ID")` from the cases that it does not name. An unknown id is an error."""
+    """Remove a mark such as `slow("ID")` from the cases that it does not name. An unknown id is an error."""
     cases: dict[str, set[str]] = {}
     marks: dict[str, set[str]] = {}
     for item in items:
         test, _, case = item.nodeid.partition("[")
         cases.setdefault(test, set()).add(case[:-1])
-        for mark in [mark for mark in item.own_markers if mark.name == "sweep" and mark.args]:
+        for mark in [mark for mark in item.own_markers if mark.name in (*SWEEP_KINDS, "sweep") and mark.args]:
             marks.setdefault(test, set()).update(mark.args)
             if case[:-1] not in mark.args:
                 item.own_markers.remove(mark)
     unknown_ids = sorted(f"{test}[{case}]" for test, named in marks.items() for case in named - cases[test])
     if unknown_ids and all(len(cases[test]) > 1 for test in marks):
         raise pytest.UsageError(f"marks name cases that are not there: {', '.join(unknown_ids)}")
+
+
+def _select_shard(config: pytest.Config, items: list[pytest.Item], shard: str) -> None:
+    """Keep the tests of shard "K/N". A hash of the id spreads the cases of a long test over all shards."""
+    match = re.fullmatch(r"(\d+)/(\d+)", shard)
+    if match is None or not 1 <= int(match[1]) <= int(match[2]):
+        raise pytest.UsageError(f"--shard {shard}: write K/N, with K from 1 to N")
+    is_kept = {item: zlib.crc32(item.nodeid.encode()) % int(match[2]) + 1 == int(match[1]) for item in items}
+    config.hook.pytest_deselected(items=[item for item in items if not is_kept[item]])
+    items[:] = [item for item in items if is_kept[item]]
 
 
 def _is_named(item: pytest.Item, named: Iterable[str], folder: Path) -> bool:

@@ -10,11 +10,12 @@ from itertools import count
 from random import Random
 
 import pytest
-from hypothesis import HealthCheck, Phase, given, note, seed, settings
+from hypothesis import note
 
 from precede.checker.prover.symexec.values import Unsupported
 from tests.common.fixtures.python_programs import PRELUDE, buffer_models, function_source, functions
 from tests.common.oracles.cpython_comparison import compare_function, compare_model
+from tests.common.support.fuzzing import check_examples
 
 GENERATORS = {
     "functions": (functions().map(function_source), compare_function),
@@ -26,12 +27,6 @@ def compare_programs(kind, examples, random_seed, seen):
     """Count the programs that are not in `seen`, those that are accepted, and the outcomes of their inputs."""
     (programs, compare), counts = GENERATORS[kind], Counter()
 
-    @seed(random_seed)
-    @settings(
-        max_examples=examples, deadline=None, database=None, suppress_health_check=list(HealthCheck),
-        phases=[Phase.generate, Phase.shrink], report_multiple_bugs=False,
-    )  # fmt: skip
-    @given(programs)
     def agrees(source):
         if source in seen:
             return
@@ -46,7 +41,7 @@ def compare_programs(kind, examples, random_seed, seen):
             counts.update({f"inputs: {name}": number for name, number in outcomes.items()})
         seen.add(source)
 
-    agrees()
+    check_examples(programs, agrees, examples, random_seed)
     return counts
 
 

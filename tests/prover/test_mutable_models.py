@@ -8,6 +8,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from hypothesis import note
 
 from precede import prove
 from precede.checker.core.bounds import Bounds
@@ -19,8 +20,9 @@ from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.prover.tla_codegen.modules import generate_module
 from precede.checker.tlc.state_mappings import map_value
 from tests.common.fixtures import holdback_queue, provable_mutable
-from tests.common.fixtures.mutating_programs import mutating_source, random_body
+from tests.common.fixtures.mutating_programs import mutating_bodies, mutating_source
 from tests.common.oracles.cpython_comparison import compare_function, load
+from tests.common.support.fuzzing import check_examples
 
 NATURAL = {
     path.stem: (f"{path}:M", "unicast" if "wait" in path.stem else "broadcast")
@@ -188,17 +190,18 @@ def test_a_global_must_not_change_through_the_state():
         translate(load(MODEL.format_map(HARMLESS | {"send": "s['row'][0] += 1"})).M())
 
 
-@pytest.mark.parametrize("count", [6, pytest.param(300, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("count", [12, pytest.param(300, marks=pytest.mark.sweep)])
 def test_generated_programs_with_aliases_agree_with_cpython(count):
     outcomes = Counter()
-    for seed in range(count):
-        body = random_body(Random(seed))
+
+    def agrees(body):
+        note(body)
         try:
-            outcomes["compared"] += compare_function(mutating_source(body), Random(seed), inputs=4)["equal"] > 0
+            outcomes["compared"] += compare_function(mutating_source(body), Random(body), inputs=4)["equal"] > 0
         except Unsupported:
             outcomes["refused"] += 1
-        except AssertionError:
-            pytest.fail(body)
+
+    check_examples(mutating_bodies(), agrees, count)
     assert outcomes["compared"] >= count // 3, outcomes
 
 

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import random
 import re
+from itertools import count
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 import pytest
+from hypothesis import strategies as st
 
 from precede.checker.support.native import kernels
 from precede.checker.support.native.disk_cache import KernelCache
+from tests.common.support.fuzzing import check_examples
 
 HEAD = """
 def bump(values, amount):
@@ -26,8 +30,8 @@ def compute(row, alias, grid, table, a, b):
 class Generator:
     """Writes a program whose numbers stay far below 2**53, and whose indices are in range."""
 
-    def __init__(self, seed: int) -> None:
-        self.random = random.Random(seed)
+    def __init__(self, choices: random.Random) -> None:
+        self.random = choices
 
     def fill(self, templates: list[str], depth: int) -> str:
         """Choose a template, and replace E by expressions, L by leaves, P by elements and V by variables."""
@@ -95,17 +99,36 @@ LOOPS = [
 ]
 
 
-def check_program(seed: int, file: Path) -> None:
+class Case(NamedTuple):
+    """A program, whether its helper is inlined, the type of its arrays, and the seed of its inputs."""
+
+    source: str
+    is_inlined: bool
+    dtype: str
+    seed: int
+
+
+def draw_case(choices: random.Random) -> Case:
+    source = Generator(choices).program()
+    dtype = choices.choice(["int64", "int32", "int16", "int8"])
+    return Case(source, choices.choice([False, True]), dtype, choices.randint(0, 1000))
+
+
+cases = st.randoms(use_true_random=False).map(draw_case)
+"""The Hypothesis strategy. A failure shrinks to few statements with small expressions."""
+
+
+def check_program(case: Case, file: Path) -> None:
     """Run one program both ways on several inputs. Python's arrays hold Python integers, which never wrap around."""
-    file.write_text(source := Generator(seed).program())
+    source, is_inlined, dtype, seed = case
+    file.write_text(source)
     plain: dict = {}
     native: dict = {"__name__": "generated"}
     # In `a, a = 1, 2` the last value wins, but early releases of Python 3.11 keep the first.
     reference = re.sub(r"\b([a-d]), \1 = ", r"_, \1 = ", source)
     for namespace, text in ((plain, reference), (native, source)):
         exec(compile(text, file, "exec"), namespace)
-    native["bump"] = (kernels.inlined if seed % 2 else kernels.kernel)(native["bump"])
-    dtype = ["int8", "int16", "int32", "int64"][seed // 2 % 4]
+    native["bump"] = (kernels.inlined if is_inlined else kernels.kernel)(native["bump"])
     functions = {object: plain["compute"], dtype: kernels.kernel(native["compute"])}
     for numbers in np.random.default_rng(seed).integers(-9, 10, (20, 31)):
         results = []
@@ -117,7 +140,17 @@ def check_program(seed: int, file: Path) -> None:
         assert results[0] == results[1], source
 
 
-@pytest.mark.parametrize("seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.sweep) for seed in range(4, 60))])
+@pytest.mark.parametrize("seed", range(4))
 def test_a_random_kernel_computes_what_python_does(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kernels, "CACHE", KernelCache([]))
-    check_program(seed, tmp_path / "generated.py")
+    check_program(draw_case(random.Random(seed)), tmp_path / "generated.py")
+
+
+@pytest.mark.fuzz
+@pytest.mark.parametrize("seed", range(4))
+def test_many_random_kernels_compute_what_python_does(
+    seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(kernels, "CACHE", KernelCache([]))
+    files = (tmp_path / f"generated_{number}.py" for number in count())  # Python caches the lines of a file
+    check_examples(cases, lambda case: check_program(case, next(files)), 25, seed)
