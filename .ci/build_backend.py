@@ -2,7 +2,8 @@
 
 The packages of `precede` lie in several top-level folders, so setuptools installs an import hook, which mypy does not
 run. The editable wheel therefore also puts a folder on the path that holds `precede-stubs`: links to the same sources,
-under a name that type checkers read (PEP 561) and Python cannot import.
+under a name that type checkers read (PEP 561) and Python cannot import. It also links them as `build/tree/precede`,
+which is not on the path: there mypy, pyright and import-linter check the sources under their installed names.
 """
 
 import hashlib
@@ -31,12 +32,16 @@ def build_editable(wheel_directory: str, config_settings: dict | None = None, me
 
 def _link_sources() -> Path:
     folders = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["tool"]["setuptools"]["package-dir"]
-    stubs = ROOT / "build" / "types" / "precede-stubs"
-    shutil.rmtree(stubs, ignore_errors=True)
-    stubs.mkdir(parents=True)
-    (stubs / "__init__.pyi").symlink_to(ROOT / folders.pop("precede") / "__init__.py")
-    for package, folder in folders.items():
-        (stubs / package.removeprefix("precede.")).symlink_to(ROOT / folder, target_is_directory=True)
+    entrance = ROOT / folders.pop("precede")
+    stubs, tree = ROOT / "build" / "types" / "precede-stubs", ROOT / "build" / "tree" / "precede"
+    for target in (stubs, tree):
+        shutil.rmtree(target, ignore_errors=True)
+        target.mkdir(parents=True)
+        for package, folder in folders.items():
+            (target / package.removeprefix("precede.")).symlink_to(ROOT / folder, target_is_directory=True)
+    (stubs / "__init__.pyi").symlink_to(entrance / "__init__.py")
+    for module in entrance.glob("*.py"):
+        (tree / module.name).symlink_to(module)
     return stubs.parent
 
 

@@ -26,7 +26,7 @@ COPY_CHUNK_BYTES = 8 * 2**20
 def get_client(server: str) -> Any:
     """Return the client for HOST:PORT, a name service, or "" (the default file system). Raises EnvironmentProblem."""
     try:
-        from hdfs_native import Client
+        from hdfs_native import Client  # pyright: ignore[reportMissingImports]
     except ImportError:
         raise EnvironmentProblem("hdfs: needs `pip install hdfs-native`, for this command and on all workers") from None
     results: list[Any] = []
@@ -144,7 +144,7 @@ class HdfsPath:
         unfinished = self.parent / f".{uuid.uuid4().hex}.unfinished"
         try:
             with self._client() as client:
-                from hdfs_native import WriteOptions
+                from hdfs_native import WriteOptions  # pyright: ignore[reportMissingImports]
 
                 with client.create(str(unfinished.path), WriteOptions(create_parent=False)) as file:
                     while piece := source.read(COPY_CHUNK_BYTES):
