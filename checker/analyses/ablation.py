@@ -17,6 +17,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.labels import ModuleLabels
@@ -358,7 +359,7 @@ def _restores(purpose: str, put_back: AblationResult, without_all: AblationResul
     return purpose not in put_back.needed_for
 
 
-class AblationReport:
+class AblationReport(JobResult):
     """Runs the searches of `precede ablate`, each within `limits`, and holds their results.
 
     Without `keeps_properties`, the default properties of an ablation replace those of the problem, and packets are
@@ -385,7 +386,11 @@ class AblationReport:
             if trace_folder is not None:
                 self.trace_files[removal.step.label] = dict(self._write_traces(removal, trace_folder))
         self.removals = add_joint_purposes(self.ablation, removals, show)
-        self.exit_code = exit_code(self.baseline, self.removals)
+
+    @property
+    def exit_code(self) -> int:
+        """3 if the purpose of a step is undecided, else 0."""
+        return exit_code(self.baseline, self.removals)
 
     def as_json(self) -> Any:
         """Return the JSON object of `precede ablate`."""

@@ -15,6 +15,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.contract import packet_size
@@ -348,17 +349,23 @@ NOTHING_COMPARED = "no message was sent in any run that both allow, so nothing w
 NOTHING_DELIVERED = "neither of the two ever delivers a message, so equal deliveries say nothing"
 
 
-class ComparisonReport:
+class ComparisonReport(JobResult):
     """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more)."""
+
+    trace = None
 
     def __init__(self, problem: Problem, models: tuple[LoadedModel, LoadedModel], comparison: Comparison) -> None:
         self.bounds, self.models, self.comparison = problem.bounds, models, comparison
-        self.exit_code = HOLDS if comparison.complete and comparison.copies else INCOMPLETE
         record = partial(record_trace, comparison.calls, self.bounds, source="precede compare")
         self.traces = {(measure, side): record(run.schedule or ()) for measure, side, run in comparison.differences()}
         self.notes = list(problem.notes)
         if not (comparison.copies and comparison.delivers):
             self.notes.append(NOTHING_DELIVERED if comparison.copies else NOTHING_COMPARED)
+
+    @property
+    def exit_code(self) -> int:
+        """0 if the whole bound was explored and a copy was compared, else 3."""
+        return HOLDS if self.comparison.complete and self.comparison.copies else INCOMPLETE
 
     def lines(self) -> Iterator[Text]:
         """Yield the models, the bound, the table, and a shortest run to each kind of difference."""

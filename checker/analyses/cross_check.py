@@ -20,9 +20,10 @@ from typing import Any, NamedTuple
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import BUILT_IN_PROPERTIES
-from precede.checker.core.result import Counterexample, JobResult, Result
+from precede.checker.core.result import Counterexample, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module

@@ -10,6 +10,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import REPLICA_CHANNELS
+from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import STYLES, explain_incomplete, format_table
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.search.replicas import check_replicas
@@ -32,7 +33,7 @@ ANSWERS = {
 
 
 @dataclass(frozen=True)
-class ReplicaAssumptions:
+class ReplicaAssumptions(JobResult):
     """A `Cell` for each fault ("" for none) and channel. A row is missing if the work was `interrupted` before it."""
 
     problem: ReplicaProblem

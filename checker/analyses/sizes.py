@@ -15,6 +15,7 @@ from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.contract import packet_size
@@ -187,7 +188,7 @@ NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured
 
 
 @dataclass(frozen=True)
-class SizesReport:
+class SizesReport(JobResult):
     """The result of `check --sizes`; `trace` is a shortest run to a largest packet."""
 
     problem: Problem

@@ -23,6 +23,7 @@ from typing import Any, NamedTuple
 from rich.text import Text
 
 from precede.checker.core.identity import freeze, is_identical
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
@@ -415,7 +416,7 @@ def format_conclusion(result: StarvationResult) -> str:
 
 
 @dataclass(frozen=True)
-class SilenceReport:
+class SilenceReport(JobResult):
     """The result of `check --silence`."""
 
     problem: Problem

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem_options import AnyModel, ProblemOptions, Property
 from precede.checker.support.options import (
     Section,
@@ -19,7 +20,7 @@ from precede.checker.support.options import (
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
 from .limit_options import LimitOptions
-from .results import Checked, Report, save_trace
+from .results import Checked, save_trace
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -40,7 +41,7 @@ class ExploreOptions(ProblemOptions, SparkOptions):
     time_limit: float | None = option_like(LimitOptions, "time_limit")
 
 
-def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> Report:
+def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> JobResult:
     """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
     problem = options.build_problem()
     from precede.checker.search.explicit import Limits

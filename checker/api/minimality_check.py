@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from precede.checker.core.bounds import Dests
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import DEFAULT_PROCESSES, Problem
 from precede.checker.core.problem_options import ProblemOptions, build_problem
 from precede.checker.support.options import (
@@ -17,7 +18,6 @@ from precede.checker.support.options import (
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
 from precede.models import Model
 from .limit_options import LimitOptions
-from .results import Report
 
 SUPPORTED_DESTS = ("unicast", "multicast", "broadcast")
 
@@ -56,7 +56,7 @@ class MinimalityOptions:
         )  # fmt: skip
 
 
-def run_minimality_check(options: MinimalityOptions, progress: ProgressLine | None = None) -> Report:
+def run_minimality_check(options: MinimalityOptions, progress: ProgressLine | None = None) -> JobResult:
     """Check that a model stores only the dependencies that causal order needs. Raises a PrecedeError for a mistake."""
     from precede.checker.prover.minimality import check_minimality
 

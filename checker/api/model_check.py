@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.core.bounds import CHANNELS, MAX_PROCESSES, MAX_SENDS, Channel, Dests, SelfAddressed
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import (
     AUTO_SECONDS,
     DEFAULT_PROCESSES,
@@ -48,7 +49,7 @@ from precede.checker.support.progress import STARTING, Progress, ProgressLine, t
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.models import Model
 from .limit_options import LimitOptions
-from .results import Checked, Report, save_trace
+from .results import Checked, save_trace
 
 if TYPE_CHECKING:
     from precede.checker.programs import Program
@@ -355,7 +356,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
         return replace(problem, limits=limits)
 
 
-def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Report:
+def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> JobResult:
     """Run the mode that the options select, and show `progress` if given. Raises a PrecedeError for a mistake."""
     with use_workers(options.workers), options.program_model or nullcontext():
         if replica_options := options.select_replica():
@@ -371,7 +372,7 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Re
         return report
 
 
-def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
     from precede.checker.search.deepening import check_deepest_bound, check_with_smaller_bounds, show_progress
     from precede.checker.search.dispatch import build_series, check_problem, copy_program
     from precede.checker.search.estimate import Forecast
@@ -403,7 +404,7 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
         return outcome
 
 
-def _measure_starvation(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+def _measure_starvation(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
     from precede.checker.analyses.starvation import SilenceReport, measure_starvation
 
     assert options.silence is not None
@@ -412,14 +413,14 @@ def _measure_starvation(options: CheckOptions, problem: Problem, progress: Progr
     return SilenceReport(problem, result)
 
 
-def _measure_sizes(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+def _measure_sizes(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
     from precede.checker.analyses.sizes import SizesReport, measure_sizes, record_largest_trace
 
     result = measure_sizes(problem.calls, problem.bounds, limits=problem.limits, on_progress=progress)
     return SizesReport(problem, result, record_largest_trace(problem, result))
 
 
-def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
     from precede.checker.prover.bmc import BoundedReport, check_bounded
     from precede.checker.prover.solver_lock import exclusive_solver
 
@@ -429,7 +430,7 @@ def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressL
     return BoundedReport(result)
 
 
-def _search_directed(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+def _search_directed(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
     from precede.checker.search.directed.driver import find_violations
 
     return find_violations(

@@ -8,6 +8,7 @@ from dataclasses import dataclass, fields, replace
 from typing import Any, Literal
 
 from precede.checker.core.bounds import MAX_SENDS, ReplicaBounds
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import DEFAULT_PROCESSES
 from precede.checker.core.problem_options import Property
@@ -24,7 +25,6 @@ from precede.checker.search.replicas import ReplicaOutcome, build_replica_series
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import flag_of
 from precede.checker.support.progress import STARTING, ProgressLine, format_progress, text_callback
-from .results import Report
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -83,7 +83,7 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
         return replace(outcome, verbose=options.verbose)
 
 
-def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | None = None) -> Report:
+def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | None = None) -> JobResult:
     """Find out which channels and faults a replica tolerates. Raises a PrecedeError for a mistake."""
     from precede.checker.analyses.replica_assumptions import find_replica_assumptions
 

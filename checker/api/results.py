@@ -1,4 +1,4 @@
-"""Results of the API: the `Report` that a dispatcher returns, and the `Checked` that a Python caller gets."""
+"""Results of the API: the `Checked` that a Python caller gets for the `JobResult` of a check or a proof."""
 
 from __future__ import annotations
 
@@ -6,32 +6,15 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Protocol, Self, TypedDict, cast
+from typing import TYPE_CHECKING, Any, Protocol, Self, TypedDict
 
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.result import Result
 from precede.checker.support.stop_reason import StopReason, reason_of
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.tlc.tla_trace import TlaTrace
-
-
-class Report(Protocol):
-    """The outcome of a job, in the forms that a command writes."""
-
-    @property
-    def trace(self) -> Trace | TlaTrace | None:
-        """The run that `--trace` writes, usually a counterexample; None if there is none."""
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the command."""
-
-    def lines(self) -> Iterable[object]:
-        """Return the text for people, as strings or rich text."""
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the versioned document of `--json`."""
 
 
 def save_trace(trace: Trace | TlaTrace | None, path: str | Path | None) -> bool:
@@ -108,10 +91,9 @@ class Checked(str):
         return checked
 
     @classmethod
-    def from_report(cls, report: Report) -> Self:
+    def from_report(cls, report: JobResult) -> Self:
         """Return the result for a report. A report that wraps the engine's own result has it as `result`."""
-        trace = cast("Trace | None", report.trace)  # only `tlc` has other traces
-        return cls.of(report.lines(), getattr(report, "result", report), report.as_json(), trace)
+        return cls.of(report.lines(), getattr(report, "result", report), report.as_json(), report.trace)
 
     def lines(self) -> list[str]:
         """Return the lines of the text."""

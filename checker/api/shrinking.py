@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from precede.checker.core.job_result import JobResult
 from precede.checker.programs import Program
 from precede.checker.support.options import (
     Duration,
@@ -14,7 +15,6 @@ from precede.checker.support.options import (
 )
 from precede.checker.support.progress import ProgressLine, text_callback
 from .limit_options import LimitOptions
-from .results import Report
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,7 +38,7 @@ class ShrinkOptions:
         validate(self)
 
 
-def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> Report:
+def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> JobResult:
     """Find a smaller run that violates the same property as the trace. Raises a PrecedeError for a mistake."""
     from precede.checker.core.trace import read_trace
     from precede.checker.core.trace.replay import load_trace_model

@@ -13,7 +13,7 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.result import JobResult
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.values import printable

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
-from precede.checker.api.results import Report, save_trace
+from precede.checker.api.results import save_trace
+from precede.checker.core.job_result import JobResult
 from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, PrecedeError
 from precede.checker.support.options import Options
 from precede.checker.support.progress import ProgressLine
@@ -14,7 +15,7 @@ from .page_opening import is_open_requested, open_run, page_command
 
 
 def run_and_report(
-    dispatcher: Callable[[Options, ProgressLine], Report], options: Options, trace_target: str | None,
+    dispatcher: Callable[[Options, ProgressLine], JobResult], options: Options, trace_target: str | None,
     json_target: str | None,
 ) -> int:  # fmt: skip
     """Check that the output files can be written, run a job with a progress line, and `report` its result."""
@@ -29,7 +30,7 @@ def run_and_report(
     return report(result, trace_target, json_target)
 
 
-def report(result: Report, trace_target: str | None, json_target: str | None) -> int:
+def report(result: JobResult, trace_target: str | None, json_target: str | None) -> int:
     """Print a result unless JSON goes to standard output, write the requested files, and return the exit code.
 
     If one output fails, such as a file or a pipe, the others are still written.
@@ -61,7 +62,7 @@ def report(result: Report, trace_target: str | None, json_target: str | None) ->
     return result.exit_code
 
 
-def _has_run(result: Report, trace_target: str | None) -> bool:
+def _has_run(result: JobResult, trace_target: str | None) -> bool:
     is_violated = result.exit_code in (VIOLATED, STUCK, UNFAIR_CYCLE)
     with suppress(PrecedeError):  # a run that cannot be recorded has no page
         return (is_violated or trace_target is not None) and result.trace is not None

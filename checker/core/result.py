@@ -8,8 +8,6 @@ A step's `alternative` is its index among the results of a nondeterministic mode
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -348,23 +346,3 @@ class Result:
             warnings=self.warnings,
             departures=self.departures,
         )
-
-
-class JobResult(ABC):
-    """The base of the results of `tlc`, `audit`, `simulate` and `query`. As a string it is the command's output."""
-
-    @abstractmethod
-    def lines(self) -> Iterable[object]:
-        """Return the text for people, as strings or rich text."""
-
-    @abstractmethod
-    def as_json(self) -> dict[str, Any]:
-        """Return the versioned document of `--json`."""
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the command."""
-        return HOLDS
-
-    def __repr__(self) -> str:
-        return "\n".join(map(str, self.lines()))

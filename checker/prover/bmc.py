@@ -17,6 +17,7 @@ from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.departures import readings_suffix
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent
@@ -277,7 +278,7 @@ def format_verdict(result: BoundedResult) -> str:
 
 
 @dataclass(frozen=True)
-class BoundedReport:
+class BoundedReport(JobResult):
     """A printable result: `precede check --engine z3` prints it, and `check(engine="z3")` returns it."""
 
     result: BoundedResult

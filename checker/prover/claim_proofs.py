@@ -10,6 +10,7 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import Problem
 from precede.checker.core.trace import write_trace
 from precede.checker.render.report import format_table
@@ -29,7 +30,7 @@ ParseProblem = Callable[[Sequence[str]], Problem]
 """Returns the problem for arguments of `precede check`, with which a refutation names its counterexample."""
 
 
-class ClaimProofs:
+class ClaimProofs(JobResult):
     """The proofs of the claims with these `ids`, or of all claims. Raises UsageError for an unknown id.
 
     With `formulas`, the text also shows the goals and the invariants as Z3 gets them.

@@ -24,6 +24,7 @@ from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
@@ -177,7 +178,7 @@ class WrongFact:
 
 
 @dataclass
-class MinimalityResult:
+class MinimalityResult(JobResult):
     """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
 
     calls: ModelCalls

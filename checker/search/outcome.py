@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import Result
 from precede.checker.render.report import result_lines, shortest_violation
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class CheckOutcome:
+class CheckOutcome(JobResult):
     """A problem with its result and counterexample, as `precede check` prints it and `precede.check` returns it."""
 
     problem: Problem

@@ -12,9 +12,9 @@ from dataclasses import dataclass, replace
 from statistics import fmean
 from typing import Any
 
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.user_code import format_exception, redirect_stdout_to_stderr
-from precede.checker.core.result import JobResult
 from precede.checker.programs.model import LiveProgram, Program
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError

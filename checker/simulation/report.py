@@ -10,6 +10,7 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import format_table
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import HOLDS, INCOMPLETE
@@ -21,7 +22,7 @@ from .result_tables import build_tables, claim_groups
 from .study_folder import count_missing_points, load_rows
 
 
-class StudyReport:
+class StudyReport(JobResult):
     """The finished points of the study in `folder`; with `base_only`, only those under the paper's own loads."""
 
     trace = None
@@ -29,7 +30,6 @@ class StudyReport:
     def __init__(self, folder: StoragePath, base_only: bool = False) -> None:
         self.folder = folder
         self.settings, self.rows, self.missing = load_rows(folder, base_only)
-        self.exit_code = INCOMPLETE if self.missing else HOLDS
         self.missing_by_group = left = count_missing_points(self.settings, self.rows)
         study = self.settings.study
         self.claims = {
@@ -44,6 +44,11 @@ class StudyReport:
         rows = self.rows.where(group="base") if study == "jang" and not variations else self.rows
         folder = self.folder / "figures"
         return study_plots.draw_figures(study, rows, folder, self.missing_by_group) if len(self.rows) else []
+
+    @property
+    def exit_code(self) -> int:
+        """3 if points of the study are missing, else 0."""
+        return INCOMPLETE if self.missing else HOLDS
 
     def lines(self) -> Iterator[Text | str]:
         """Yield the tables, and the verdicts on the claims under the base load and under each variation."""

@@ -9,7 +9,7 @@ from typing import Any
 
 from rich.text import Text
 
-from precede.checker.core.result import JobResult
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.trace.values import printable
 from precede.checker.render.report import STYLES, fit_lines
 from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, ModelError

@@ -15,6 +15,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.departures import readings_suffix
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.checker.core.result import SendingReport
@@ -49,7 +50,7 @@ FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is
 
 
 @dataclass
-class Outcome:
+class Outcome(JobResult):
     """The result of a proof attempt; `formats.THEOREM` describes its JSON form."""
 
     question: Problem  # the model, the properties to prove, and the bound for the checks without Z3

@@ -10,6 +10,7 @@ from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.departures import readings_suffix
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
@@ -38,7 +39,7 @@ class ShrunkViolation:
 
 
 @dataclass(frozen=True)
-class SeekResult:
+class SeekResult(JobResult):
     """The outcome of a search. It finds violations or nothing: it never says that a property holds."""
 
     loaded: LoadedModel

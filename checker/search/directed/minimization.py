@@ -8,6 +8,7 @@ from time import perf_counter
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.model_calls import ModelCalls
@@ -109,7 +110,7 @@ ORDER_NOTE = "the fewest processes count first, then the fewest sends, then the 
 
 
 @dataclass
-class ShrinkResult:
+class ShrinkResult(JobResult):
     """A violating run after shrinking.
 
     `results` says, for processes, sends and steps, whether a run with fewer of them violates; it is empty if smaller

@@ -9,6 +9,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.external import excerpt
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.result import Counterexample, PropertyResult, Result
 from precede.checker.core.trace import Trace, Violation
@@ -45,7 +46,7 @@ class ReplicaResult(Result):
 
 
 @dataclass(frozen=True)
-class ReplicaOutcome:
+class ReplicaOutcome(JobResult):
     """A result, with the `trace` of its failure or else of its shortest counterexample."""
 
     result: ReplicaResult

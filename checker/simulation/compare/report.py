@@ -9,6 +9,7 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.job_result import JobResult
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_bytes, write_text
@@ -31,7 +32,7 @@ def prepare_folder(folder: Path) -> None:
         require_writable(folder / name, "--out")
 
 
-class LoadComparison:
+class LoadComparison(JobResult):
     """Each model with each number of processes, mean delay in seconds, and seed. Call `run` first.
 
     `workload` has the other fields of `Workload`; None selects a default. `header` is added to each packet, in bytes.

@@ -19,7 +19,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from rich.text import Text
 
-from precede.checker.core.result import JobResult
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.trace.values import printable
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import EnvironmentProblem, UsageError
