@@ -33,6 +33,8 @@ PING_TIMEOUT = 10.0
 """Seconds from Ctrl-C to the first ping, and from a ping to its deadline."""
 PING_TIMEOUT_AFTER_LIMIT = 30.0
 """The same after the time limit. It is longer, because a child that compiles kernels cannot answer either."""
+LONG_WAIT = 1e6
+"""Seconds to wait while no ping is due: `sigtimedwait` needs a finite time."""
 ALIVE, CODE = b"a", b"c"
 """The child's messages: the answer to a ping, and the prefix of its one-byte exit code."""
 
@@ -102,7 +104,7 @@ class Child:
         ping_at = None if limit is None else time.monotonic() + limit + timeout
         received_at_ping: int | None = None  # how many bytes the child had sent before the last ping
         while True:
-            left = 1e6 if ping_at is None else max(0.0, ping_at - time.monotonic())
+            left = LONG_WAIT if ping_at is None else max(0.0, ping_at - time.monotonic())
             arrived = signal.sigtimedwait((*FORWARDED_SIGNALS, signal.SIGCHLD), left)
             if arrived is None:
                 self.is_stuck = received_at_ping is not None and len(self.receive()) == received_at_ping

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import mmap
 import os
 import select
@@ -37,7 +38,7 @@ def cpu_quota(root: Path = Path("/sys/fs/cgroup"), membership: Path = Path("/pro
                 with suppress(OSError, ValueError):  # no such file, or the quota is "max"
                     words = " ".join((root / controllers / folder / name).read_text() for name in names).split()
                     quota, period = map(int, words)
-                    quotas.append(-(-quota // period))
+                    quotas.append(math.ceil(quota / period))
     return min((quota for quota in quotas if quota > 0), default=None)
 
 
@@ -117,7 +118,8 @@ def peak_memory() -> int:
 def current_memory(process: int | None = None) -> int:
     """Return the resident size in bytes of the process with this id (default: this one); 0 if it has ended."""
     with suppress(OSError, ValueError, IndexError):
-        return int(Path(f"/proc/{process or 'self'}/statm").read_text().split()[1]) * mmap.PAGESIZE
+        _, resident_pages, *_ = Path(f"/proc/{process or 'self'}/statm").read_text().split()
+        return int(resident_pages) * mmap.PAGESIZE
     import psutil
 
     try:
@@ -149,7 +151,9 @@ def release_memory() -> None:
 def own_memory(process: int) -> int:
     """Return the bytes that a process adds to the memory in use. On Linux, a page shared by k processes counts 1/k."""
     with suppress(OSError, ValueError, IndexError):
-        return int(Path(f"/proc/{process}/smaps_rollup").read_text().partition("\nPss:")[2].split()[0]) * 1024
+        _, _, after_label = Path(f"/proc/{process}/smaps_rollup").read_text().partition("\nPss:")
+        kibibytes, *_ = after_label.split()
+        return int(kibibytes) * 1024
     return current_memory(process)
 
 
@@ -163,7 +167,7 @@ def die_with_parent(parent: int) -> None:
     set_parent_death_signal = 1
     with suppress(OSError, AttributeError):
         if sys.platform == "linux" and not ctypes.CDLL(None).prctl(set_parent_death_signal, int(signal.SIGKILL)):
-            if os.getppid() != parent:
+            if os.getppid() != parent:  # it has ended before the request
                 os.kill(os.getpid(), signal.SIGKILL)
             return
     import psutil

@@ -63,7 +63,7 @@ class ThreadPool:
         self.count = count
         self._executor: ThreadPoolExecutor | None = None
 
-    def run(self, phases: Sequence[Phase], threads: int, meanwhile: Callable[[], object] = int) -> None:
+    def run(self, phases: Sequence[Phase], threads: int, meanwhile: Callable[[], object] | None = None) -> None:
         """Run the phases in order on at most `threads` threads. This thread calls `meanwhile`, and then joins them.
 
         If a task or `meanwhile` raises, the error is passed on when the running tasks have ended.
@@ -77,9 +77,10 @@ class ThreadPool:
             except RuntimeError:  # the system allows no more threads
                 self.close()
                 self.count = 1
-            if helpers and meanwhile is not int:
-                schedule.has_begun.wait(1)  # else `meanwhile` keeps the interpreter lock, and the tasks start late
-            meanwhile()
+            if meanwhile is not None:
+                if helpers:
+                    schedule.has_begun.wait(1)  # else `meanwhile` keeps the interpreter lock, and the tasks start late
+                meanwhile()
             schedule.work()
         finally:
             schedule.cancel()

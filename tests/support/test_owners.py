@@ -14,9 +14,7 @@ OWNERS = {
     r"os\.fork|multiprocessing(\..*)?|.*\.ProcessPoolExecutor": {"checker/support/process_pool.py", SUPERVISOR},
 }
 """For a pattern of qualified names, the files that use them."""
-SCRIPTS = re.compile(
-    r"/programs/(examples|injected)/|/replicas/wrappers/|/programs/control\.py|/replica_script\.py|/tlc/spec_"
-)
+SCRIPTS = re.compile(r"/programs/(examples|injected)/|/replicas/wrappers/|/programs/control\.py|/replica_script\.py")
 """Code that runs on its own, as a user's program or in front of one."""
 
 

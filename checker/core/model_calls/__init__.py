@@ -92,12 +92,14 @@ class ModelCalls(ContractChecker):
         self._call_count = 0
         is_sampled = not checks_every_call()
         self._checked_until = FULLY_CHECKED_CALLS if loaded.built_in and is_sampled else math.inf
+        """Calls up to this number all get a full check; of the later ones, only a sample does."""
         self._awaits_analysis = is_sampled and not loaded.built_in
         self._single: SingleCaller | None = None
         self._calls_with_sets = self._random_calls = 0
         self._fills_dict_from_set: str | None = None
         """A method in which the order of a set decides that of a dict. Then no call may depend on a dict's order."""
         self._traits: dict[int, tuple[int, Any]] = {}
+        """(traits, value) by the address of recent arguments. Holding the value keeps its address taken."""
         self._hidden_state: HiddenStateDetector | None = None
         if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
             raise UsageError(_explain_forbidden_self_addressing(loaded, bounds))
@@ -176,7 +178,8 @@ class ModelCalls(ContractChecker):
                 delivered = step.delivered + after.delivered
                 delivered = atomic(delivered) if type(after.delivered) is AtomicDelivery else delivered
                 composed.append(Step(after.state, others + after.packets, delivered, step.depends_on, after.name))
-            composed += [] if receipts else [step]
+            if not receipts:
+                composed.append(step)
         return self._deduplicate_steps("send", tuple(composed))
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
@@ -332,6 +335,7 @@ class ModelCalls(ContractChecker):
             validated = validate(result, *arguments)
             flags = bytes(marks)
             counts[flags] = counts.get(flags, 0) + 1
+            # The order of anything but a set matters only once the model is known to fill a dict from a set.
             if single and seen.bits and (seen.bits != OTHER_ORDER or self._fills_dict_from_set):
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
                 marks[:] = flags
@@ -404,17 +408,24 @@ class ModelCalls(ContractChecker):
     def _traits_of(self, arguments: tuple[Any, ...]) -> int:
         traits = 0
         for value in arguments:
-            traits |= (self._traits.get(id(value)) or self._find_traits(value))[0]
+            own_traits, _ = self._traits.get(id(value)) or self._find_traits(value)
+            traits |= own_traits
         return traits
 
     def _find_traits(self, value: Any) -> tuple[int, Any]:
-        """Compute the traits of an argument, and cache them by its address. Return (flags,
-        value); the cache holds the value so that Python does not reuse the address."""
+        """Compute the traits of an argument, and return its new entry in `_traits`."""
         if len(self._traits) >= MAX_CACHED:
             self._traits.clear()
-        has_sets = not self._is_built_in and REVERSED.apply(value) is not value
-        is_mutable, may_change = (False, False) if is_plain(value) else map(bool, count_changeable(value))
-        entry = self._traits[id(value)] = HAS_SETS * has_sets | MAY_CHANGE * may_change | IS_MUTABLE * is_mutable, value
+        traits = 0
+        if not self._is_built_in and REVERSED.apply(value) is not value:
+            traits |= HAS_SETS
+        if not is_plain(value):
+            counts = count_changeable(value)
+            if counts.mutable:
+                traits |= IS_MUTABLE
+            if counts.declared_immutable:
+                traits |= MAY_CHANGE
+        entry = self._traits[id(value)] = traits, value
         return entry
 
     def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
@@ -450,6 +461,7 @@ class ModelCalls(ContractChecker):
                     result = self._repeat(call, CANONICAL)
                     if result is call.result or behaviour_key(result, rule) == behaviour_key(call.result, rule):
                         continue
+                # If only the order of a dict differs, that is harmless as long as no call depends on it.
                 if call.method in STEP_METHODS and self._key_without_dict_order(call, again) == (
                     key := self._key_without_dict_order(call, call.result)
                 ):
@@ -459,6 +471,7 @@ class ModelCalls(ContractChecker):
                         continue
             except ModelError:
                 pass
+            # The behaviour differs. Rule out other causes: nondeterminism, the copying itself, and hidden state.
             self._require_same_result(call)
             if not self._is_repeatable(call, UNCHANGED) and not self._depends_on_insertion(call):
                 return call.result

@@ -10,6 +10,7 @@ model, the workers are stopped and this process repeats the block, with whatever
 
 from __future__ import annotations
 
+import math
 import pickle
 import time
 from collections import Counter, deque
@@ -44,13 +45,15 @@ CALLS_BEFORE_WORKERS = FULLY_CHECKED_CALLS
 MIN_SHARED_SECONDS = 0.001
 """A batch that takes less time is not shared."""
 BLOCK_SECONDS = 0.02
+"""The time that a block should take: long enough to repay its messages, and short enough to balance the workers."""
 MAX_BLOCK_SIZE = 2048
 FIRST_BLOCK_SIZE = 64
+"""The size of a block while the time of its kind of call is unknown."""
 MAX_FORK_BYTES = 500 << 20
 """A larger process spawns its workers if it can: forked ones would keep a copy of every page that it changes."""
 MAX_FORKS, MAX_SPAWNS = 32, 4
 """How often the workers may start. They start again when a state has a new class or constant."""
-COMPARED_BLOCKS = 64
+FIRST_COMPARED_BLOCKS, COMPARED_BLOCKS = 3, 64
 """Of the blocks of spawned workers, this process repeats the first few and then one in this many."""
 CACHED_VALUES = 1 << 15
 """The number of decoded values that all workers together keep."""
@@ -83,6 +86,14 @@ class BlockRequest(NamedTuple):
     requests: Array
     states: list[Any]
     copies: list[Any]
+
+
+class BlockReply(NamedTuple):
+    """A worker's results for a block, with their label counts and the processor time that they took."""
+
+    results: ResultBlock
+    marks: dict[bytes, int]
+    seconds: float
 
 
 class Refusal(NamedTuple):
@@ -132,10 +143,12 @@ class ParallelCaller:
         self._count = 1
         self._is_spawned = False
         self._may_spawn = self._is_inspected = False
-        self._starts: Counter[bool] = Counter()
+        self._forks = self._spawns = 0
+        """How often workers were started in each way."""
         self._seconds_here, self._calls_here = 0.0, 0
         self._seconds_per_call: dict[int, float] = {}
-        self._merged: Counter[bool] = Counter()
+        self._spawned_blocks: Counter[bool] = Counter()
+        """The numbers of merged blocks of spawned workers, by `_has_alternatives`."""
         self._setting: tuple[Any, ...] = ()
         self._variables: Snapshot | None = None
 
@@ -176,11 +189,11 @@ class ParallelCaller:
         """
         while batch.pool and not batch.pool.is_stopped and batch.blocks and batch.blocks[0].task.done.is_set():
             reply = _read_reply(batch.blocks[0].task)
-            if isinstance(reply, Refusal) or self._must_compare(reply[0]):
+            if isinstance(reply, Refusal) or self._must_compare(reply.results):
                 return
             block = batch.blocks.popleft()
-            batch.marks.append(reply[1])
-            batch.values += self._merge(batch.kind, block, reply[0], reply[2])
+            batch.marks.append(reply.marks)
+            batch.values += self._merge(batch.kind, block, reply)
             batch.done += block.size
 
     def _block_size(self, kind: int) -> int:
@@ -188,6 +201,7 @@ class ParallelCaller:
         return max(1, min(int(BLOCK_SECONDS / seconds), MAX_BLOCK_SIZE)) if seconds else FIRST_BLOCK_SIZE
 
     def _record_time(self, kind: int, seconds: float, calls: int) -> None:
+        """Update the moving average of the time per call. A measurement of few calls has less weight."""
         mean = max(seconds / calls, 1e-7)
         weight = min(0.5, calls / FIRST_BLOCK_SIZE / 4)
         self._seconds_per_call[kind] = weight * mean + (1 - weight) * self._seconds_per_call.get(kind, mean)
@@ -209,15 +223,17 @@ class ParallelCaller:
             return False
         from precede.checker.support.process_pool import Task
 
-        parts = min(2 * self._count, 1 + int(seconds / 2 / max(MIN_SHARED_SECONDS, 1e-9))) if is_urgent else 1
-        size, store = min(self._block_size(kind), -(-len(requests) // parts)), self._space.model
+        # An urgent batch is waited for: give each worker two parts, unless they would be too short to pay off.
+        worthwhile_parts = 1 + int(seconds / 2 / max(MIN_SHARED_SECONDS, 1e-9))
+        parts = min(2 * self._count, worthwhile_parts) if is_urgent else 1
+        size, store = min(self._block_size(kind), math.ceil(len(requests) / parts)), self._space.model
         for first in range(0, len(requests), size):
             own = requests[first : first + size].copy()
             states, own[:, 0] = _renumber(own[:, 0], 0)
             copies = np.zeros(0, np.int32)
             if kind in (RECEIVE, FACTS):
                 copies, own[:, 1] = _renumber(own[:, 1], -1)
-                copies, own[:, 1] = copies[1:], own[:, 1] - 1
+                copies, own[:, 1] = copies[1:], own[:, 1] - 1  # -1, for "no copy", keeps its number
             request = BlockRequest(kind, own, store.states.keys_of(states), store.copies.keys_of(copies))
             batch.blocks.append(SharedBlock(Task(pickle.dumps(request)), len(own), states, copies))
         batch.pool = pool
@@ -232,25 +248,26 @@ class ParallelCaller:
         if not _wait_for(batch.pool, block.task, interrupted):
             return None
         reply = _read_reply(block.task)
-        if not isinstance(reply, Refusal) and self._must_compare(reply[0]):
-            is_same = _compute_block(self._space, pickle.loads(block.task.request))[0] == reply[0]
-            reply = reply if is_same else Refusal(is_final=True)
+        if not isinstance(reply, Refusal) and self._must_compare(reply.results):
+            own_results, _ = _compute_block(self._space, pickle.loads(block.task.request))
+            if own_results != reply.results:
+                reply = Refusal(is_final=True)
         if isinstance(reply, Refusal):
             self._stop_workers(reply.is_final)
             values = self._call_here(batch.kind, requests, interrupted)
             if reply.impurity and values is not None:  # it may depend on the calls that this worker made before
                 raise ImpureModel(reply.impurity)
             return values
-        results, marks, seconds = reply
-        self._space.calls.add_marks(marks)
-        return self._merge(batch.kind, block, results, seconds)
+        self._space.calls.add_marks(reply.marks)
+        return self._merge(batch.kind, block, reply)
 
-    def _merge(self, kind: int, block: SharedBlock, results: ResultBlock, seconds: float) -> list[int]:
-        self._record_time(kind, seconds, block.size)
-        self._merged[results.most[0] > 1] += self._is_spawned
+    def _merge(self, kind: int, block: SharedBlock, reply: BlockReply) -> list[int]:
+        self._record_time(kind, reply.seconds, block.size)
+        if self._is_spawned:
+            self._spawned_blocks[_has_alternatives(reply.results)] += 1
         if kind == FACTS:
-            return list(results.values)
-        return self._space.model.merge_block(results, block.states, block.copies)
+            return list(reply.results.values)
+        return self._space.model.merge_block(reply.results, block.states, block.copies)
 
     def _must_compare(self, results: ResultBlock) -> bool:
         """Return whether this process repeats the next block, as it does with a sample of those of spawned workers.
@@ -258,8 +275,8 @@ class ParallelCaller:
         Those workers have a copy of the model, and hash strings differently. That may change the order of alternatives,
         by which a counterexample names them, so blocks with alternatives have a sample of their own.
         """
-        number = self._merged[results.most[0] > 1] + 1
-        return self._is_spawned and (number <= 3 or not number % COMPARED_BLOCKS)
+        number = self._spawned_blocks[_has_alternatives(results)] + 1
+        return self._is_spawned and (number <= FIRST_COMPARED_BLOCKS or not number % COMPARED_BLOCKS)
 
     def _get_pool(self, seconds: float) -> ProcessPool | None:
         """Return workers that are ready for a batch of `seconds`; start them if the calls so far justify it."""
@@ -295,22 +312,24 @@ class ParallelCaller:
                 return
         watch.replace_pool(None)
         self.before_fork()
-        may_fork = can_fork() and self._starts[False] < MAX_FORKS
+        may_fork = can_fork() and self._forks < MAX_FORKS
         # A dict that is filled from a set has another order where strings hash differently.
-        may_spawn = self._may_spawn and self._starts[True] < MAX_SPAWNS and not space.calls.findings
+        may_spawn = self._may_spawn and self._spawns < MAX_SPAWNS and not space.calls.findings
         spawns = may_spawn and (not may_fork or current_memory() > MAX_FORK_BYTES)
-        if seconds < SPAWN_SECONDS if spawns else not may_fork:
+        can_start = seconds >= SPAWN_SECONDS if spawns else may_fork
+        if not can_start:
             return
         self._variables, self._setting = Snapshot(space.calls.model), _describe_setting(space)
         setup = self._pickle_space() if spawns else b""
         if setup is None:
             return
         self._pool, self._is_spawned, self._count = ProcessPool(), spawns, count
-        self._starts[spawns] += 1
         watch.replace_pool(self._pool)
         if spawns:
+            self._spawns += 1
             self._pool.spawn(count, partial(_prepare_spawned, count), setup)
         else:
+            self._forks += 1
             self._pool.fork(count, partial(_prepare_worker, space, count))
 
     def _pickle_space(self) -> bytes | None:
@@ -342,12 +361,18 @@ def _renumber(numbers: Array, first: int) -> tuple[Array, Array]:
     return distinct, places[:-1]
 
 
-def _read_reply(task: Task) -> Refusal | tuple[ResultBlock, dict[bytes, int], float]:
-    """Return a worker's results for a block with their label counts and seconds, or its refusal."""
+def _has_alternatives(results: ResultBlock) -> bool:
+    """Return whether some call of a block has given a choice of steps."""
+    most_alternatives, _, _ = results.most
+    return most_alternatives > 1
+
+
+def _read_reply(task: Task) -> Refusal | BlockReply:
+    """Return a worker's reply. One that has died or has printed counts as refusing, the latter for good."""
     from precede.checker.support.process_pool import PRINTED
 
     if task.reply in (b"", PRINTED):
-        return Refusal(bool(task.reply))
+        return Refusal(is_final=task.reply == PRINTED)
     return pickle.loads(task.reply)  # type: ignore[no-any-return]
 
 
@@ -375,7 +400,7 @@ def _compute_block(space: CallMaker, request: BlockRequest) -> tuple[ResultBlock
     space.model = scratch = store.for_block(request.states, request.copies)
     try:
         with space.calls.marks_apart():
-            values = space.make_calls(request.kind, request.requests, bool)
+            values = space.make_calls(request.kind, request.requests, lambda: False)
             assert values is not None
             return scratch.export_block(values, len(request.states), len(request.copies)), space.calls.marks
     finally:
@@ -396,8 +421,8 @@ def _prepare_worker(space: CallMaker, workers: int) -> Handler:
         except BaseException as error:
             return pickle.dumps(Refusal(True, str(error) if isinstance(error, ImpureModel) else None))
         if (has_changed := not variables.is_current()) or setting != _describe_setting(space):
-            return pickle.dumps(Refusal(has_changed))
-        return pickle.dumps((results, marks, time.process_time() - started))
+            return pickle.dumps(Refusal(is_final=has_changed))
+        return pickle.dumps(BlockReply(results, marks, time.process_time() - started))
 
     return answer
 
