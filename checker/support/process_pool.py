@@ -64,9 +64,10 @@ class _Worker:
         self.task: Task | None = None
         """The task that it has got last."""
         if sys.platform == "linux":
-            import fcntl
+            # A message that fits into the pipe is passed without waking the other process several times.
+            with suppress(ImportError, OSError):
+                import fcntl
 
-            with suppress(OSError):  # a message that fits is passed without waking the other process several times
                 for pipe in (writer, reader):
                     fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
 
