@@ -24,8 +24,8 @@ def run_and_report(
         with ProgressLine() as progress:
             result = dispatcher(options, progress)
     except PrecedeError as error:
-        if (run_to_failure := getattr(error, "report", None)) is not None:
-            report(run_to_failure, trace_target, json_target)
+        if error.report is not None:
+            report(error.report, trace_target, json_target)
         raise
     return report(result, trace_target, json_target)
 
@@ -52,7 +52,7 @@ def report(result: JobResult, trace_target: str | None, json_target: str | None)
             out.print("\n" * (trace_target is None) + "\n".join(lines))
 
     with ExitStack() as remaining:  # runs the callbacks in reverse order
-        if json_target is not None:
+        if json_target is not None and hasattr(result, "as_json"):  # the run to an exception is no result
             remaining.callback(lambda: write_json(json_target, result.as_json()))
         remaining.push(offer_page)
         if trace_target is not None:

@@ -163,6 +163,7 @@ def _build_problem(options: ProblemOptions) -> Problem:
     from .loading import load_model
     from .model_calls import ModelCalls
     from .properties import select_properties
+    from .protocols import require_clear_hooks
 
     if options.partial_sends and not options.crashes:
         raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
@@ -183,6 +184,7 @@ def _build_problem(options: ProblemOptions) -> Problem:
         from .scenario import scripted_bounds
 
         bounds = scripted_bounds(scenario, bounds)
+    require_clear_hooks(loaded.model, bounds)
     problem = Problem(ModelCalls(loaded, bounds), bounds, properties, scenario)
     if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts():
         raise UsageError(

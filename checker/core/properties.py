@@ -5,15 +5,17 @@ A function's parameter names determine its *kind*: whether it is evaluated on st
 
 from __future__ import annotations
 
+import dis
 import inspect
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from functools import partial
-from itertools import count
+from itertools import count, pairwise
 from pathlib import Path
-from typing import Any
+from types import CodeType
+from typing import Any, NamedTuple
 
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
 from precede.models import Model, Packet, Signal
@@ -48,6 +50,8 @@ PARAMETERS_BY_KIND = {
     "global": ("model", "states", "deliveries", "pasts"),
 }
 """The parameter names that a property function of each kind may use."""
+TYPE_TESTS = frozenset({"Signal", "Packet", "hasattr", "getattr", "AttributeError", "__name__", "_fields"})
+"""The names by which a property can find out whether its packet is a signal."""
 _MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "after"})
 
 
@@ -68,6 +72,31 @@ class UserProperty:
     """The first paragraph of the user's docstring, possibly empty; None for properties that precede defines."""
     function: Callable[..., Any] | None = None
     """The unwrapped function, which `precede prove` executes symbolically."""
+    covers_signals: bool = False
+    """Whether it is a user's property of packets, which `judge_signal` applies to signals. Precede's own are not."""
+    is_about_messages: bool = False
+    """Whether it reads `packet.message` without a test of the packet's type, so that it says nothing of signals."""
+
+
+class SignalVerdict(NamedTuple):
+    """What a property of packets says of a signal. `skipped` is the reason why it says nothing, and else empty."""
+
+    is_violated: bool
+    skipped: str = ""
+
+
+def judge_signal(item: UserProperty, values: Mapping[str, Any]) -> SignalVerdict:
+    """Apply a property that `covers_signals` to a signal. `values` has at least the arguments that it needs.
+
+    A signal has no `message`, and often other control information than the packets for which the property was written.
+    So the signal is skipped if the property is about messages, or fails on it. The caller must report that.
+    """
+    if item.is_about_messages:
+        return SignalVerdict(False, "it reads packet.message, which a signal lacks")
+    try:
+        return SignalVerdict(not item.judge(**{name: values[name] for name in item.needs}))
+    except PropertyError as error:
+        return SignalVerdict(False, f"on a signal, it {str(error).removeprefix(f'property {item.name} ')}")
 
 
 def property_name(item: str | UserProperty) -> str:
@@ -236,7 +265,36 @@ def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> 
     kind, needs = _infer_kind(spec, function)
     description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
     predicate = _test_set_orders(spec, _pass_copies(_wrap_with_error_checks(spec, function)))
-    return UserProperty(spec, kind, needs, predicate, words=description, function=function)
+    item = UserProperty(spec, kind, needs, predicate, words=description, function=function)
+    if kind != "packet":
+        return item
+    return replace(item, covers_signals=True, is_about_messages=_assumes_message(inner.__code__))
+
+
+def _assumes_message(code: CodeType) -> bool:
+    """Return whether a function reads `packet.message`, and has no means to tell a signal from a packet.
+
+    Calling it would not always show that: `is_small(packet.control) and packet.message.number < 3` may return False
+    for a signal without getting to the attribute.
+    """
+    codes = list(_nested_codes(code))
+    names = {name for each in codes for name in (*each.co_names, *each.co_freevars)}
+    if names & TYPE_TESTS:
+        return False
+    for each in codes:
+        for load, attribute in pairwise(dis.get_instructions(each)):
+            variable = load.argval[-1] if isinstance(load.argval, tuple) and load.argval else load.argval
+            if variable == "packet" and attribute.opname == "LOAD_ATTR" and attribute.argval == "message":
+                return True
+    return False
+
+
+def _nested_codes(code: CodeType) -> Iterator[CodeType]:
+    """Yield the code of a function, and of the comprehensions and functions inside it."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _nested_codes(constant)
 
 
 def _pass_copies(predicate: Callable[..., bool]) -> Callable[..., bool]:

@@ -12,7 +12,9 @@ from itertools import pairwise
 from types import CodeType
 from typing import Any, NamedTuple
 
+from precede.checker.support.errors import UsageError
 from precede.models import Message, Model, Packet, Signal, Step
+from .bounds import Bounds
 from .bytecode import reachable_code
 from .identity import Shape, deduplicate, freeze_snapshot, thaw
 from .incarnations import tag_of
@@ -89,11 +91,34 @@ def find_hooks(model: Model) -> tuple[frozenset[str], dict[str, str]]:
     return frozenset(defined) - helpers.keys(), helpers
 
 
-def _explain_helper(model: Model, name: str, defined: list[str]) -> str | None:
-    """Return why the method `name` is a helper of the model, and how to make it a hook; None if it is a hook."""
+def require_clear_hooks(model: Model, bounds: Bounds) -> None:
+    """Raise UsageError if a fault of `bounds` would call a method that may be a hook or a helper of the model.
+
+    Taking a hook for a helper would give a false counterexample, and the reverse would call a method out of place.
+    """
+    faults = {"recover": ("--restart", bounds.restarts), "peer_crashed": ("--crash", bounds.crashes)}
+    hooks, helpers = find_hooks(model)
+    for name, (option, limit) in faults.items():
+        if limit and name in helpers and _has_parameters_of_hook(model, name):
+            others = tuple(hook for hook in HOOKS if hook in hooks)
+            raise UsageError(
+                f"{option}: {type(model).__name__} uses the name `{name}` itself, so precede cannot tell whether that "
+                f"method is its hook. In the class, write hooks = {(*others, name)!r} if it is, or hooks = {others!r} "
+                "if not"
+            )
+
+
+def _has_parameters_of_hook(model: Model, name: str) -> bool:
     try:
         inspect.signature(getattr(model, name)).bind(*HOOKS[name])
     except (TypeError, ValueError):
+        return False
+    return True
+
+
+def _explain_helper(model: Model, name: str, defined: list[str]) -> str | None:
+    """Return why the method `name` is a helper of the model, and how to make it a hook; None if it is a hook."""
+    if not _has_parameters_of_hook(model, name):
         return f"its parameters differ from `def {name}(self, {', '.join(HOOKS[name])})`"
     if _uses_method(type(model), name):
         return f"the model uses that name itself; if precede should call it too, list it: hooks = {tuple(defined)!r}"

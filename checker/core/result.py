@@ -141,7 +141,9 @@ class PropertyResult:
     """The verdict on one property: "holds", "violated", "incomplete" or "not applicable".
 
     `witness` is the counterexample. `counts` holds named counters (None if the search ended before they were complete).
-    `empty` marks a verdict that is incomplete because it would be vacuous (`downgrade_vacuous`).
+    `empty` marks a verdict that is incomplete because it would be vacuous (`downgrade_vacuous`). `evaluated` counts
+    the instances on which the property was evaluated, such as packets or deliveries; None if they were not counted.
+    `skipped` counts the signals that a property of packets could not be applied to.
     """
 
     name: str
@@ -150,6 +152,8 @@ class PropertyResult:
     counts: dict[str, int | None] = field(default_factory=dict)
     note: str = ""
     empty: bool = False
+    evaluated: int | None = None
+    skipped: int = 0
 
     @property
     def trace_length(self) -> int | None:
@@ -302,6 +306,8 @@ class Result:
                 "counts": p.counts,
                 "explanation": p.witness.explanation if p.witness else None,
                 "note": p.note or None,
+                "evaluated": p.evaluated,
+                "skipped": p.skipped,
             }
             for p in self.properties
         }

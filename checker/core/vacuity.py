@@ -9,10 +9,11 @@ from __future__ import annotations
 import ast
 import inspect
 import textwrap
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from precede.checker.support.verdicts import Verdict, require_evidence
 from .result import EventCounts, PropertyResult, Result
 
 if TYPE_CHECKING:
@@ -29,41 +30,83 @@ REQUIRED_EVENTS = {
     "Agreement": "deliveries",
     "SendProgress": "sends",
 }
-"""For each built-in property, the kind of event that some run must contain before it can be said to hold."""
+"""For each built-in property, the kind of event that some run must contain before it can be said to hold.
 
-REQUIRED_EVENTS_BY_KIND = {"state": "steps", "packet": "sends", "step": "steps", "global": "steps"}
-"""The same for user-defined properties, by `UserProperty.kind`."""
+These events are also its instances, unless the engine counts others."""
+
+REQUIRED_EVENTS_BY_KIND = {"state": "steps", "step": "steps", "global": "steps"}
+"""The same for user-defined properties, by `UserProperty.kind`. The initial state alone says nothing of a model."""
+
+
+class Evidence(NamedTuple):
+    """The number of instances on which one property was evaluated. If there were none, `reason` and `remedy` say why.
+
+    `skipped` counts the signals that a property of packets could not be applied to, and `why_skipped` explains it.
+    """
+
+    evaluated: int
+    reason: str = ""
+    remedy: str = ""
+    skipped: int = 0
+    why_skipped: str = ""
 
 
 def downgrade_vacuous(
-    results: Iterable[PropertyResult], properties: Iterable[str | UserProperty], counts: EventCounts, model: Model
+    results: Iterable[PropertyResult],
+    properties: Iterable[str | UserProperty],
+    counts: EventCounts,
+    model: Model,
+    evidence: Mapping[str, Evidence] | None = None,
 ) -> tuple[PropertyResult, ...]:
-    """Return the verdicts with each vacuous `holds` changed to `incomplete`, and the reason in its note.
+    """Return the verdicts with their counts of instances, and each vacuous `holds` changed to `incomplete`.
 
-    `properties` are the checked properties, in the order of `results`; `counts` counts the events explored.
+    `properties` are the checked properties, in the order of `results`; `counts` counts the events explored. `evidence`
+    has, by name, the properties whose instances are not their `REQUIRED_EVENTS`.
     """
-    return tuple(_downgrade(result, item, counts, model) for result, item in zip(results, properties, strict=True))
+    return tuple(
+        apply_evidence(result, _find_evidence(item, counts, model, (evidence or {}).get(result.name)))
+        for result, item in zip(results, properties, strict=True)
+    )
 
 
-def _downgrade(result: PropertyResult, item: str | UserProperty, counts: EventCounts, model: Model) -> PropertyResult:
-    event_kind = REQUIRED_EVENTS[item] if isinstance(item, str) else REQUIRED_EVENTS_BY_KIND[item.kind]
-    if not isinstance(item, str) and "deliveries" in item.needs:
-        event_kind = "deliveries"
-    if result.verdict != "holds" or getattr(counts, event_kind):
+def _find_evidence(item: str | UserProperty, counts: EventCounts, model: Model, own: Evidence | None) -> Evidence:
+    """Return the property's `own` evidence, or the count of its required events; none if no run has such an event."""
+    if isinstance(item, str):
+        events = getattr(counts, REQUIRED_EVENTS[item])
+    elif "deliveries" in item.needs:
+        events = counts.deliveries
+    elif item.kind == "packet":
+        events = counts.sends if own is None else counts.sends + own.evaluated + own.skipped  # a signal needs no send
+    else:
+        events = getattr(counts, REQUIRED_EVENTS_BY_KIND[item.kind])
+    if events:
+        return own or Evidence(events)
+    remedy = "let a step deliver a message" if counts.sends else "let `send` return a step"
+    return Evidence(0, explain_vacuity(counts, model), remedy)
+
+
+def apply_evidence(result: PropertyResult, evidence: Evidence) -> PropertyResult:
+    """Return a verdict with its counts of instances, after `require_evidence`. Its note says what was skipped."""
+    if result.verdict == Verdict.NOT_APPLICABLE:
+        return replace(result, evaluated=0)
+    evaluated = max(evidence.evaluated, 1) if result.verdict == Verdict.VIOLATED else evidence.evaluated
+    result = replace(result, evaluated=evaluated, skipped=evidence.skipped)
+    checked = require_evidence(result.verdict, evaluated, reason=evidence.reason, remedy=evidence.remedy)
+    if checked.note:
+        return replace(result, verdict=checked.verdict, note=checked.note, empty=True)
+    if not evidence.skipped:
         return result
-    note = f"nothing was checked: {explain_vacuity(counts, model)}"
-    return replace(result, verdict="incomplete", note=note, empty=True)
+    signals = "1 signal was" if evidence.skipped == 1 else f"{evidence.skipped:,} signals were"
+    return replace(result, note=f"{signals} skipped: {evidence.why_skipped}")
 
 
 def downgrade_single_send(result: Result) -> Result:
     """Return the result without `holds` on the order of messages if its bound, which precede chose, is one send."""
     if result.bounds.sends > 1:
         return result
-    note = "nothing was checked: one message cannot be out of order"
+    no_pair = Evidence(0, "one message cannot be out of order", "allow more time, or give --sends")
     properties = tuple(
-        replace(p, verdict="incomplete", note=note, empty=True)
-        if p.verdict == "holds" and p.name in ("CausalOrder", "TotalOrder")
-        else p
+        apply_evidence(p, no_pair) if p.verdict == Verdict.HOLDS and p.name in ("CausalOrder", "TotalOrder") else p
         for p in result.properties
     )
     return replace(result, properties=properties)

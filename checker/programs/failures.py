@@ -7,7 +7,6 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Any
 
 from precede.checker.core.external import excerpt
 from precede.checker.support.errors import ModelError, PrecedeError
@@ -33,13 +32,6 @@ class ProgramError(PrecedeError):
     """Whether the program used a message that no packet has brought it, unless packets are batches."""
     is_guessed = False
     """Whether the inputs came from a guess of the program's states, so that perhaps no run has them."""
-    report: Any = None
-    """The outcome of the check, if `check` has found the shortest run to the failure."""
-
-    @property
-    def trace(self) -> Any:
-        """The `Trace` of the shortest run to the failure; None if there is none."""
-        return None if self.report is None else self.report.trace
 
 
 class NondeterministicReply(ProtocolViolation):

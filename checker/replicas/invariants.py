@@ -57,6 +57,11 @@ class Invariant:
         """Whether it gets the views of all replicas."""
         return self.roles == ("views",)
 
+    @property
+    def evaluated(self) -> int:
+        """The number of distinct arguments on which it has been evaluated."""
+        return len(self._verdicts)
+
     def holds_after(self, history: History) -> bool:
         """Evaluate an invariant on one view, or on a step, at the end of a history. Raises PropertyError."""
         if self.roles == ("view",):

@@ -15,17 +15,17 @@ from math import log
 
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.problem import AUTO_SEARCH, Problem
+from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
 from precede.checker.core.properties import is_global, property_name
 from precede.checker.core.result import Detail, Result
 from precede.checker.programs.model import as_program
 from precede.checker.support.clock import search_time
-from precede.checker.support.errors import ModelError, PropertyError, UsageError
+from precede.checker.support.errors import ImpureModel, ModelError, PropertyError, UsageError
 from precede.checker.support.stop_reason import StopReason, is_interrupt
 from .explicit.abstraction_levels import FULL
 from .explicit.explore import explore
 from .explicit.process_symmetry import require_symmetric_problem
-from .explicit.state_space import retry_with_forwarding
+from .explicit.state_space import ForwardingNeeded, retry_with_forwarding
 from .histories.applicability import explain_hand_over, explain_unsupported, needs_transmissions
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
@@ -44,7 +44,7 @@ from .reduction import (
 from .series import OnProgress, SearchSeries, SmallSearch
 from .vacuity_checks import add_sending_report, downgrade_unfinished_scenario
 
-CALLED_IN_NO_RUN = Detail(
+CALLED_IN_NO_RUN = (
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
 )
 NOT_SYMMETRIC = "symmetry could not be verified for every call, so all states were searched"
@@ -54,6 +54,8 @@ SMALL_PROBLEM_STATES = 500_000
 """A problem with fewer estimated global states takes a few seconds, and stays with the state engine."""
 SHORT_SEARCH_STATES = 50_000
 """For a larger problem: the number of global states to search for short counterexamples before choosing an engine."""
+FAILING_RUN_STATES = 2_000_000
+"""When histories find that a model or property fails: the number of global states to search for a run that shows it."""
 TRIAL_STATES = 5_000
 """The engines are compared at the smallest number of sends that yields this many global states."""
 MANY_RUNS_WARNING = (
@@ -169,7 +171,12 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series:
         result = engines.run_states(problem)
         return replace(result, notes=(*result.notes, f"{reason}, so global states were searched instead of histories"))
     if search.engine == "histories":
-        return engines.run_histories(problem, MAX_SHORTENING_STATES)
+        try:
+            return engines.run_histories(problem, MAX_SHORTENING_STATES)
+        except UnconfirmedCallError:
+            problem.calls.forget_marks()
+        result = engines.with_totals(engines.run_states(problem))
+        return replace(result, notes=(*result.notes, CALLED_IN_NO_RUN))
     if search.engine == "states" or not _allows_histories(problem):
         return engines.with_totals(search_states(problem, engines.run_states))
     if _is_simple_problem(problem):
@@ -236,6 +243,13 @@ class _EngineRunner:
             )  # fmt: skip
         except UnconfirmedCallError:
             self.seconds += time.monotonic() - started
+            raise
+        except (ForwardingNeeded, ImpureModel):
+            raise
+        except (ModelError, PropertyError) as failure:
+            self.seconds += time.monotonic() - started
+            failure.report = None  # if there is one, it is a run of the confirmation's own scenario
+            self.run_states(replace(problem, search=STATE_SEARCH), FAILING_RUN_STATES)  # raises it, with a shortest run
             raise
         return self._account_for(result)
 
@@ -352,7 +366,7 @@ def _run_histories_then_states(problem: Problem, engines: _EngineRunner, shorter
     except UnconfirmedCallError:
         calls.forget_marks()
         states = search_states(problem, engines.run_states)
-        return replace(states, notes=(*states.notes, CALLED_IN_NO_RUN))
+        return replace(states, notes=(*states.notes, Detail(CALLED_IN_NO_RUN)))
     undecided = [p.name for p in result.properties if p.verdict == "incomplete" and not p.empty]
     if result.stop_reason not in (None, StopReason.UNBOUNDED_HISTORY) or not undecided:
         return result

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 HOLDS = 0
 USAGE = 2
 INCOMPLETE = 3
@@ -18,6 +20,13 @@ class PrecedeError(Exception):
     """Base of all typed errors: `str(error)` is one line that says what is wrong and what to do."""
 
     exit_code = 1
+    report: Any = None
+    """If a model, program or property has failed in a run that a search found: that run, with `lines` and `trace`."""
+
+    @property
+    def trace(self) -> Any:
+        """The `Trace` of the run to the failure; None if there is none."""
+        return None if self.report is None else self.report.trace
 
 
 class Stop(BaseException):

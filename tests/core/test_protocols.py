@@ -214,9 +214,11 @@ def test_a_recovered_buffer_is_delivered_and_message_numbers_go_on():
     assert set(verdicts(Logging, property=["Delivery", numbers_go_on], **RESTART).values()) == {"holds"}
 
 
-def test_a_helper_with_the_name_of_a_hook_is_not_called_and_a_note_says_so():
-    result = check(WithHelper, **RESTART)
-    assert result.verdict == "violated" and "does not call the method recover" in " ".join(result.as_json()["notes"])
+def test_a_method_that_may_be_a_hook_or_a_helper_must_be_declared_under_its_fault():
+    with pytest.raises(UsageError, match=r"--restart: .* hooks = \('recover',\) if it is, or hooks = \(\) if not"):
+        check(WithHelper, **RESTART)
+    assert check(WithHelper, **RESTART | {"restart": 0}).verdict == "holds"
+    assert check(type("Undeclared", (WithHelper,), {"hooks": ()}), **RESTART).verdict == "violated"
     assert check(type("Declared", (WithHelper,), {"hooks": ("recover",)}), **RESTART).verdict == "holds"
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, TypeVar
 
+from precede.checker.support.errors import ImpureModel, ModelError
 from precede.models import Message, Signal, State
 from ..causal_past import MessageId
 from ..protocols import Crashed
@@ -50,6 +51,12 @@ class StepTaken(NamedTuple):
     def delivered(self) -> tuple[Message, ...]:
         """The messages delivered, in order."""
         return tuple(message for message, _ in self.deliveries)
+
+
+class FailedRecovery(NamedTuple):
+    """Stands for the state that survives a crash if `recover` has raised. The restart, if there is one, then fails."""
+
+    error: str
 
 
 class Run(System):
@@ -147,6 +154,8 @@ class Run(System):
             step = StepTaken(event, transit.sent.message if transit.sent else None, transit)
         if reason := self._why_not_fault(event):
             raise _impossible(describe(event, step.message), reason)
+        if event.kind == "restart" and type(survivor := self.locals[p].survivor) is FailedRecovery:
+            raise ModelError(survivor.error)
         self.faults[event.kind] += 1
         if event.kind == "crash":
             return self._crash(event)
@@ -154,16 +163,35 @@ class Run(System):
             self.locals[p] = local = self.locals[p].after_restart(self.calls.start(p))
             return step._replace(states=((p, local.state),), called="recover" if self.calls.recovers else "")
         if event.kind == "duplicate":
+            self._complete_last_step(step.taken)
             return step._replace(transmitted=(self._transmit(step.taken),))
         del self.in_transit[step.taken.number]
         return step
+
+    def _complete_last_step(self, duplicated: Transit) -> None:
+        """Let no crash cut the step short that has transmitted a packet which is now duplicated: the packet has left.
+
+        No behaviour is lost. A crash that cuts off other packets of the step can come before the duplicate.
+        """
+        sender = duplicated.packet.sender
+        if self.bounds.cuts_sends and any(transit.key == duplicated.key for transit in self.locals[sender].last):
+            self.locals[sender] = self.locals[sender]._replace(last=())
+
+    def _find_survivor(self, state: State) -> State:
+        """Return the state in which a process restarts if it crashes in `state`; None without `recover`."""
+        try:
+            return self.calls.recover(state) if self.calls.recovers else None
+        except ImpureModel:
+            raise
+        except ModelError as error:
+            return FailedRecovery(str(error))
 
     def _crash(self, event: FaultEvent) -> StepTaken:
         p, cut = event.process, self._cut_packets(event) or ()
         for transit in cut:
             del self.in_transit[transit.number]
         local = self.locals[p]
-        self.locals[p] = local.after_crash(self.calls.recover(local.state) if self.calls.recovers else None)
+        self.locals[p] = local.after_crash(self._find_survivor(local.state))
         told = [to for to in self.processes if to != p and self.calls.detects_crashes]
         notices = tuple(self._transmit(Transit(Signal(p, to, Crashed(p)), None)) for to in told)
         called = "crash, with stable storage" if self.calls.recovers else ""

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from precede.models import Packet
-from ..properties import GLOBAL_PROPERTIES, UserProperty, property_name
-from ..result import JointEvent
+from ..properties import GLOBAL_PROPERTIES, UserProperty, judge_signal, property_name
+from ..result import FaultEvent, JointEvent
 from . import Run, StepTaken
 from .local_steps import LocalState, Transit
 from .violations import (
@@ -50,6 +50,7 @@ class Monitor:
         wrong = {name for name in DELIVERY_STEP_PROPERTIES if name in self.names and name in taken.wrong}
         wrong.update(self._state_violations(run, changed))
         wrong.update(self._packet_violations(run, [t for t in taken.transmitted if t.number in run.in_transit]))
+        wrong.update(self._signal_violations(run, taken))
         wrong.update(self._step_violations(run, before, taken))
         return frozenset(wrong)
 
@@ -72,7 +73,7 @@ class Monitor:
                 yield item.name
 
     def _has_needless_delay(self, run: Run, processes: list[int]) -> bool:
-        waiting = [t for t in run.in_transit.values() if t.packet.to in processes and not run.offers(t)]
+        waiting = [t for t in run.in_transit.values() if t.packet.to in processes and run.is_waiting(t)]
         is_delayed = any(is_waiting_needlessly(run, t) for t in waiting)
         return is_delayed or any(has_needlessly_held(run, p) for p in processes)
 
@@ -80,13 +81,23 @@ class Monitor:
         """Yield the properties that one of the newly `transmitted` packets violates."""
         if "Minimality" in self.names and any(packet_violates_minimality(run, t) for t in transmitted):
             yield "Minimality"
-        if "NoNeedlessDelay" in self.names:
-            to_live = [t for t in transmitted if not run.locals[t.packet.to].down]
-            if any(is_waiting_needlessly(run, t) for t in to_live if not run.offers(t)):
-                yield "NoNeedlessDelay"
+        waiting = filter(run.is_waiting, transmitted)
+        if "NoNeedlessDelay" in self.names and any(is_waiting_needlessly(run, t) for t in waiting):
+            yield "NoNeedlessDelay"
         for item in self._user_properties:
             if item.kind == "packet" and not all(self._holds_for_packet(item, run, t) for t in transmitted):
                 yield item.name
+
+    def _signal_violations(self, run: Run, step: StepTaken) -> Iterator[str]:
+        """Yield the user properties that a signal violates which the model has transmitted in this step."""
+        if isinstance(step.event, FaultEvent):  # a duplicate was checked before, and a crash notice is not the model's
+            return
+        for signal in (transit.packet for transit in step.transmitted if transit.sent is None):
+            values = {"model": run.calls.model, "packet": signal, "past": run.locals[signal.sender].past}
+            for item in self._user_properties:
+                if item.covers_signals and judge_signal(item, values).is_violated:
+                    self.refused[item.name] = values
+                    yield item.name
 
     def _step_violations(self, run: Run, before: Locals, step: StepTaken) -> Iterator[str]:
         """Yield the user properties that a local step violates; `step.taken` is the packet that it received, if any."""

@@ -14,8 +14,8 @@ from copy import copy
 from itertools import groupby
 from typing import Self, TypeVar
 
-from precede.checker.support.errors import ConfigurationError, ModelError
-from precede.models import Joint, Message, Packet, State, Step
+from precede.checker.support.errors import ConfigurationError, ImpureModel, ModelError, PrecedeError
+from precede.models import Joint, Message, Packet, Signal, State, Step
 from ..bounds import Bounds
 from ..causal_past import MessageId, Past
 from ..external import ProgramState
@@ -53,6 +53,22 @@ def combine_receipts(
         else:
             outcomes[number] = outcome
     return dict(sorted(outcomes.items()))
+
+
+def refuses(calls: ModelCalls, state: State, packet: Packet | Signal) -> bool:
+    """Return whether the model would make a packet wait, where perhaps no run offers it that packet.
+
+    Such a call does not count: its labels are ignored, and an exception is no refusal.
+    """
+    with calls.marks_apart():
+        try:
+            return not (calls.receive(state, packet) if isinstance(packet, Packet) else calls.signal(state, packet))
+        except ImpureModel:
+            raise
+        except PrecedeError as error:
+            if inputs := getattr(error, "inputs", None):  # the file with which a program's failure can be reproduced
+                inputs.unlink(missing_ok=True)
+            return False
 
 
 FAULT_KINDS = ("duplicate", "lose", "crash", "restart")
@@ -146,14 +162,14 @@ class System:
         return tuple(
             SendEvent(p, dests, alternative)
             for p in self.processes
-            for dests in self._candidate_dests(p)
+            for dests in self.candidate_dests(p)
             if not self._why_not_send(p, dests)
             for alternative in self.send_alternatives(p, dests)
         )
 
     def enabled_receives(self) -> tuple[Event, ...]:
         """Return the receives that model, channel and scenario allow, by process and then by message or channel."""
-        ready = [t for t in self._distinct_packets() if not self._why_not_receive(t)]
+        ready = [t for t in self._distinct_packets() if self.receivable(t) and not self._why_not_arrive(t)]
         if self.is_short:
             ready.sort(key=lambda t: (t.packet.to, t.message or ()))
         return tuple(
@@ -193,8 +209,13 @@ class System:
 
     def waiting_packets(self) -> tuple[Transit, ...]:
         """Return the packets that the model at a live receiver refuses now, ignoring channel order; sorted by copy."""
-        waiting = [t for t in self.in_transit.values() if not self.locals[t.packet.to].down and not self.offers(t)]
+        waiting = filter(self.is_waiting, self.in_transit.values())
         return tuple(sorted(waiting, key=lambda t: _copy_sort_key(t.copy)))
+
+    def is_waiting(self, transit: Transit) -> bool:
+        """Return whether the model at a live receiver `refuses` a packet now, ignoring channel order."""
+        local = self.locals[transit.packet.to]
+        return not local.down and refuses(self.calls, local.state, transit.packet)
 
     def waiting(self) -> tuple[Copy, ...]:
         """Return (message, destination) for each of the `waiting_packets`."""
@@ -231,7 +252,7 @@ class System:
 
     def receivable(self, transit: Transit) -> bool:
         """Return whether the model and the channel allow receiving a packet now, ignoring the scenario."""
-        return bool(self._receive_steps(transit)) and self._blocking_packet(transit) is None
+        return self._blocking_packet(transit) is None and bool(self._receive_steps(transit))
 
     def moves(self) -> bool:
         """Return whether the system is not quiescent: a receive, forced internal or joint step is possible (ignoring
@@ -248,7 +269,8 @@ class System:
         waiting = [p for p, state in states if isinstance(state, ProgramState) and state.timer]
         return [p for p in waiting if all(type(step) is OptionalStep for step in self._internal_steps(p))]
 
-    def _candidate_dests(self, process: int) -> tuple[frozenset[int], ...]:
+    def candidate_dests(self, process: int) -> tuple[frozenset[int], ...]:
+        """Return the destination sets that the bounds, or else the scenario, have for a process's next message."""
         if self.scenario is None:
             return self.bounds.destination_sets(process)
         dests = scripted_dests(self.scenario, process, self.locals[process].sent + 1)
@@ -314,10 +336,16 @@ class System:
         at = transit.packet.to
         if self.locals[at].down:
             return f"process {at} is down"
-        if not self._receive_steps(transit):
+        older = self._blocking_packet(transit)
+        is_refused = self.is_waiting(transit) if older else not self._receive_steps(transit)
+        if is_refused:
             return "its delivery condition does not hold" if transit.sent else "the model does not take it now"
-        if (older := self._blocking_packet(transit)) is not None:
+        if older is not None:
             return f"channel {self.bounds.channel} wants {format_message_or_signal(older.message)} received first"
+        return self._why_not_arrive(transit)
+
+    def _why_not_arrive(self, transit: Transit) -> str | None:
+        at = transit.packet.to
         if self.scenario is not None and transit.sent is not None:
             for other in required_arrivals(self.scenario, at, transit.sent.id, self.bounds.channel):
                 if not self._has_arrived(other, at):
@@ -374,7 +402,7 @@ class System:
         if self.calls.detects_crashes:
             older = [t for t in older if _queue_of(t) == _queue_of(transit)]
         if self.calls.channel_rule == "fifo":
-            older = [t for t in older if self._receive_steps(t)]
+            return next((t for t in older if self._receive_steps(t)), None)
         return older[0] if older else None
 
     def _is_fifo(self) -> bool:

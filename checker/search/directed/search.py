@@ -19,7 +19,9 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.result import ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
 from ..explicit import Limits
+from ..failures import replay_failure
 from .call_cache import CachedCalls
 from .intents import Intent, Script, build_script
 from .walks import Biases, Walk, draw_biases, draw_destinations
@@ -98,11 +100,17 @@ class GuidedSearch:
         stats.runs += 1
         biases = draw_biases(self.bounds, rng)
         self.calls.covered.clear()
-        walk = Walk(self.calls, self.bounds, Monitor(tuple(self._undecided.values())), biases, rng)
+        properties = tuple(self._undecided.values())
+        walk = Walk(self.calls, self.bounds, Monitor(properties), biases, rng)
         script: Script = ()
         if self._corpus and rng.random() < MUTATION_RATE:
             script = mutate(self._select_from_corpus(rng), self.bounds, biases, rng)
-        walk.execute(script)
+        try:
+            walk.execute(script)
+        except ImpureModel:
+            raise
+        except (ModelError, PropertyError) as error:
+            raise replay_failure(self.calls, self.bounds, None, properties, tuple(walk.schedule), error) from None
         for name, steps in walk.violations.items():
             if self._undecided.pop(name, None) is not None:
                 schedule = tuple(walk.schedule[:steps])

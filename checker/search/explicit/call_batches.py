@@ -41,6 +41,26 @@ def prefetch_receipt(pairs, index, answered, locals, packets):
     prefetch(answered.values, slot)
 
 
+@inlined
+def is_due(local, packet, pasts, sends, locals, packets, rules):
+    """Return whether causal order lets a live process deliver the message of a packet now."""
+    event, past = packets.event[packet], locals.past[local]
+    return (
+        event > 0
+        and is_addressed(rules, sends, event, packets.to[packet])
+        and not is_delivered(pasts, sends, rules.per_process, past, event)
+        and is_deliverable(pasts, sends, past, event)
+    )
+
+
+@kernel
+def mark_due(pairs, pasts, sends, locals, packets, rules, due):
+    """Set `due` for the (local state, packet) pairs in which a refusal would be a needless delay."""
+    for index in range(len(pairs)):
+        local, packet = pairs[index, 0], pairs[index, 1]
+        due[index] = locals.model[local] != CRASHED_ID and is_due(local, packet, pasts, sends, locals, packets, rules)
+
+
 @kernel
 def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work):
     """Fill `work` with the receipts of (local state, packet) pairs."""
@@ -48,10 +68,8 @@ def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work
         prefetch_receipt(pairs, index, answered, locals, packets)
         local = pairs[index, 0]
         packet = pairs[index, 1]
-        event = packets.event[packet]
-        past = locals.past[local]
         work.local[index] = local
-        work.hand[index] = event
+        work.hand[index] = packets.event[packet]
         work.kind[index] = RECEIVING
         work.answer[index] = -1
         work.result[index] = WAITS
@@ -59,13 +77,7 @@ def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work
             continue
         answer = answered.values[find_slot(answered.keys, pair_key(locals.model[local], packets.copy[packet]))]
         work.answer[index] = answer
-        if (
-            answer < 0
-            and event > 0
-            and is_addressed(rules, sends, event, packets.to[packet])
-            and not is_delivered(pasts, sends, rules.per_process, past, event)
-            and is_deliverable(pasts, sends, past, event)
-        ):
+        if answer < 0 and is_due(local, packet, pasts, sends, locals, packets, rules):
             work.result[index] = WAITS_NEEDLESSLY
 
 
@@ -77,7 +89,7 @@ def store_receive_steps(pairs, known_steps, results):
         known_steps.values[find_slot(known_steps.keys, key)] = results[index]
 
 
-@inlined
+@kernel
 def next_number(locals, local):
     """Return the number that the model sees on the next message, plus INCARNATION_FACTOR times the incarnation."""
     return locals.sent[local] + 1 - locals.earlier[local] + INCARNATION_FACTOR * locals.earlier[local]

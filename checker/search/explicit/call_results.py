@@ -23,10 +23,11 @@ from precede.checker.core.incarnations import tag_of
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.protocols import AtomicDelivery, OptionalStep, messages_in
 from precede.checker.core.value_keys import KeyCodec
-from precede.checker.support.errors import ModelError
+from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
 from precede.models import Fact, Joint, Message, Packet, Signal, State, Step
+from .local_checks import FACTS_FAILED
 from .local_steps import Copies
-from .protocol_tables import ATOMIC, OPTIONAL
+from .protocol_tables import ATOMIC, OPTIONAL, RAISES
 from .successors import MAX_ALTERNATIVES
 from .tables import (
     FIRST_COPY,
@@ -163,6 +164,10 @@ class ResultStore:
         self.named = Pool(_empty(), _counter())
         """These three are described in `ProtocolTables`."""
         self.max_named = 0
+        self.defers_failures = False
+        """Whether an exception of the model or of a property is stored with its step, instead of being raised."""
+        self.failure: ModelError | PropertyError | None = None
+        """The latest exception that was deferred."""
 
     def _start_tables(self, states: Sequence[Any], copies: Sequence[Any], keeps_values: bool) -> None:
         """Begin with no results, and the values that have these keys. The empty key stands for CRASHED."""
@@ -206,6 +211,23 @@ class ResultStore:
                     recent = self._recent_messages.get(id(message))
                     new_delivered.append(recent[0] if recent else self._intern_message(message))
         return first
+
+    def defer(self, error: ModelError | PropertyError) -> None:
+        """Keep an exception until a search takes its step, or raise it now if this store defers none.
+
+        An impure model is always reported at once: it invalidates other results, and a repetition may not show it.
+        """
+        if not self.defers_failures or isinstance(error, ImpureModel):
+            raise error
+        self.failure = error
+
+    def store_failure(self, error: ModelError) -> int:
+        """Like `store`, for a call that has raised `error`; see `defer`."""
+        self.defer(error)
+        answer = self._flushed[0] + len(self._new) // RESULT_COLUMNS
+        self._new.fromlist([0] * RESULT_COLUMNS)
+        self._new_kinds[answer] = RAISES
+        return answer
 
     def intern_copy(self, copy: Packet | Signal) -> int:
         """Return the number of a copy. A new one gets its header now, so that no other process need decode it."""
@@ -277,6 +299,7 @@ class ResultStore:
         """Return an empty store for one block of calls on the values with these keys. Never flush it."""
         store = shallow_copy(self)
         store._start_tables(states, copies, keeps_values=False)
+        store.defers_failures = False  # the main process repeats a block in which a call raises
         return store
 
     def export_block(self, values: list[int], states: int, copies: int) -> ResultBlock:
@@ -333,12 +356,16 @@ class ResultStore:
 
         The result has one mask of messages for each destination, and then one bit for a fact outside the bounds.
         """
-        asserted: Iterable[Fact] | None = ()
-        if copy < 0:
-            asserted = self.calls.facts_of_state(self.states[state])
-        elif isinstance(packet := self.copies[copy], Packet):
-            asserted = self.calls.facts_of_packet(packet)
         processes, per_process, width, bits = self.bounds.processes, self.bounds.per_process, 64 * self._words, 0
+        asserted: Iterable[Fact] | None = ()
+        try:
+            if copy < 0:
+                asserted = self.calls.facts_of_state(self.states[state])
+            elif isinstance(packet := self.copies[copy], Packet):
+                asserted = self.calls.facts_of_packet(packet)
+        except ModelError as error:
+            self.defer(error)
+            return FACTS_FAILED << processes * width
         for (sender, number), destination in asserted or ():
             if 1 <= sender <= processes and 1 <= number <= per_process and 1 <= destination <= processes:
                 bits |= 1 << int((destination - 1) * width + (sender - 1) * per_process + number - 1)

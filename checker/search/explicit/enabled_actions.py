@@ -3,6 +3,9 @@
 `row` is the state vector: the number of each process's local state, then the packets in transit. A *local step* is one
 process's reaction to a send, a packet or an internal event; a *joint step* changes all processes at once. A *slot* is a
 message's bit in a mask of 64-bit words. WAITS means that the model cannot receive the packet yet.
+
+Only the receipts that the channel offers are listed as missing, so the model gets no call that no run makes. What else
+a state must know is listed as a *query*, which `speculative_calls` answers without building a step.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -15,8 +18,9 @@ import numpy as np
 
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from .interning import find_joint
-from .local_steps import UNKNOWN
+from .local_steps import UNKNOWN, WAITS
 from .protocol_tables import OPTIONAL
+from .state_vectors import CRASHES, RESTARTS, faults_used
 from .tables import CRASHED_ID, Array, find_slot, mix, pair_key
 
 NEGATIVE_INDICES = False
@@ -26,6 +30,10 @@ FIFO = 1
 FIFO_DELIVERY = 2
 RENDEZVOUS = 3
 UNKNOWN_STEP = -9
+
+QUERY = 1 << 30
+"""A pair (local state, QUERY + packet) asks whether a packet that its queue holds back would wait needlessly. The pair
+(local state, QUERY) reports that a run crashes in this local state, and may then restart."""
 
 
 class SystemConfig(NamedTuple):
@@ -46,6 +54,8 @@ class SystemConfig(NamedTuple):
     has_internal: bool
     has_joint: bool
     partial_sends: bool  # a message that only crashed processes know need not be delivered
+    checks_queued: bool = False  # NoNeedlessDelay is checked, also on the packets that a queue holds back
+    reports_recoveries: bool = False  # the model has `recover`, and labels whose executions are counted
 
 
 class ScenarioMasks(NamedTuple):
@@ -73,35 +83,61 @@ class MissingSteps(NamedTuple):
     length: Array  # the required length of state vectors, if one was too short; else 0
 
 
-@kernel
+@inlined
 def look_up_receive(local, packet, known_steps, missing):
     """Return the step that receives `packet`, or WAITS or WAITS_NEEDLESSLY.
 
-    If it is not computed yet, list it in `missing` and return UNKNOWN_STEP.
+    If it is not computed yet, return UNKNOWN_STEP, and list it in `missing` unless that is full.
     """
     place = find_slot(known_steps.keys, pair_key(local, packet))
     if known_steps.keys[place] != np.uint64(0):
-        return known_steps.values[place]
-    missing.pairs[missing.pair_count[0], 0] = local
-    missing.pairs[missing.pair_count[0], 1] = packet
-    missing.pair_count[0] += 1
-    return np.int32(UNKNOWN_STEP)
+        return np.int64(known_steps.values[place])
+    if missing.pair_count[0] < len(missing.pairs):
+        missing.pairs[missing.pair_count[0], 0] = local
+        missing.pairs[missing.pair_count[0], 1] = packet
+        missing.pair_count[0] += 1
+    return np.int64(UNKNOWN_STEP)
+
+
+@inlined
+def blocks_queue(step, system):
+    """Return whether a packet whose receipt is `step` keeps the packets behind it from being offered, or may do so."""
+    return system.queued and (step >= 0 or step == UNKNOWN_STEP or system.channel == FIFO_DELIVERY)
 
 
 @kernel
 def look_up_receives(row, count, system, packets, known_steps, missing, status):
-    """Write each packet's receive step into `status`, or list it in `missing`. Return whether all are known."""
+    """Write each packet's receive step into `status`, or list it in `missing`. Return whether all are known.
+
+    A packet that its queue holds back has no step: it WAITS, or with `system.checks_queued` perhaps WAITS_NEEDLESSLY.
+    """
     complete = True
+    blocked_channel = np.int64(-1)
     for index in range(count):
-        packet = row[system.head + index]
+        packet = np.int64(row[system.head + index])
         local = row[packets.to[packet]]
-        place = find_slot(known_steps.keys, pair_key(local, packet))
-        if known_steps.keys[place] != np.uint64(0):
-            status[index] = known_steps.values[place]
-        else:
-            missing.pairs[missing.pair_count[0], 0] = local
-            missing.pairs[missing.pair_count[0], 1] = packet
-            missing.pair_count[0] += 1
+        step = np.int64(WAITS)
+        if not system.queued or packets.channel[packet] != blocked_channel:
+            step = look_up_receive(local, packet, known_steps, missing)
+            if blocks_queue(step, system):
+                blocked_channel = np.int64(packets.channel[packet])
+        elif system.checks_queued and packets.event[packet] > 0:
+            step = look_up_receive(local, QUERY + packet, known_steps, missing)
+        status[index] = step
+        if step == UNKNOWN_STEP:
+            complete = False
+    return complete
+
+
+@kernel
+def report_recoveries(row, system, locals, known_steps, missing):
+    """List in `missing` the local states that may now crash and then restart. Return whether all were known already."""
+    if faults_used(row, system, CRASHES) >= system.crashes or faults_used(row, system, RESTARTS) >= system.restarts:
+        return True
+    complete = True
+    for process in range(system.processes):
+        local = row[process]
+        if locals.model[local] != CRASHED_ID and look_up_receive(local, QUERY, known_steps, missing) == UNKNOWN_STEP:
             complete = False
     return complete
 

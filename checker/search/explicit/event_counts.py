@@ -6,13 +6,26 @@ with its causal past, whose *owner* is that process. *Light* pasts merge similar
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import numpy as np
 
-from precede.checker.core.result import EventCounts
+from precede.checker.core.result import EventCounts, PropertyResult
+from precede.checker.core.vacuity import downgrade_vacuous
 from precede.checker.support.native.kernels import kernel
 from .causal_pasts import has_bit
+from .property_monitors import Properties, PropertyMonitor
 from .state_space import StateSpace
 from .tables import Array
+
+
+def weigh_evidence(
+    results: Iterable[PropertyResult], properties: Properties, monitor: PropertyMonitor, is_reached: Array
+) -> tuple[tuple[PropertyResult, ...], EventCounts]:
+    """Return the verdicts after `downgrade_vacuous`, and the events. `is_reached` is a mask of the local states."""
+    events, evidence = count_events(monitor.space, is_reached), monitor.collect_evidence(is_reached)
+    results = downgrade_vacuous(results, properties, events, monitor.space.calls.model, evidence)
+    return tuple(map(monitor.global_monitor.qualify_result, results)), events
 
 
 def count_events(space: StateSpace, local_states: Array) -> EventCounts:
@@ -34,9 +47,11 @@ def count_events(space: StateSpace, local_states: Array) -> EventCounts:
 
 def may_have_refused_send(space: StateSpace) -> bool:
     """Return whether any call of the model so far may have refused a send; a rendezvous needs receipts too."""
-    caches = [space.send_cache, *[space.receive_cache] * (space.calls.channel_rule == "rendezvous")]
-    if space.calls.channel_rule == "rendezvous" and space.bounds.crashes:
-        return True
+    caches = [space.send_cache]
+    if space.calls.channel_rule == "rendezvous":
+        if space.bounds.crashes:
+            return True
+        caches.append(space.receive_cache)
     return any(np.any(cache.values[cache.keys != 0] < 0) for cache in caches)
 
 

@@ -12,6 +12,7 @@ from precede.checker.core.protocols import OptionalStep
 from precede.checker.core.result import Counterexample, Event, FaultEvent, JointEvent, Schedule
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.semantics.explanations import explain_stray_delivery
+from precede.checker.core.semantics.system import refuses
 from precede.models import Packet
 from . import local_checks
 from .call_results import CRASHED
@@ -128,7 +129,7 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
         if isinstance(packet, Packet) and sent is not None and packet.to in sent.message.dests:
             local, past, _, _ = state.locals[packet.to - 1]
             is_due = local is not CRASHED and _is_deliverable(sent, past, packet.to)
-            if is_due and not decoder.space.calls.receive(local, packet):
+            if is_due and refuses(decoder.space.calls, local, packet):
                 found.append((packet.to, sent))
     for process, (local, past, held, _) in enumerate(state.locals, 1):
         if held:

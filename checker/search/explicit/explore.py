@@ -23,7 +23,6 @@ from precede.checker.core.result import Counterexample, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import explain_lasso, replay_and_explain
-from precede.checker.core.vacuity import downgrade_vacuous
 from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
@@ -33,7 +32,7 @@ from precede.models import Packet, Signal
 from .breadth_first import BreadthFirstSearch
 from .decoding import FullState, GlobalState
 from .depth_first import DepthFirstSearch
-from .event_counts import count_events, may_have_refused_send
+from .event_counts import may_have_refused_send, weigh_evidence
 from .explanations import explain_undelivered, explain_violation
 from .fair_cycles import find_lasso, find_livelock
 from .hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
@@ -127,8 +126,8 @@ def explore(
         if skipped:
             stopped = CYCLES_NOT_SEARCHED
             results = [PropertyResult(p.name, "incomplete") if p.name in skipped else p for p in results]
-        event_counts = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
-        nonvacuous = downgrade_vacuous(results, properties, event_counts, calls.model)
+        is_reached = space.locals.reached[: int(space.locals.size[0])] != 0
+        verdicts, event_counts = weigh_evidence(results, properties, run.monitor, is_reached)
         return Result(
             engine="states",
             search=search,
@@ -136,7 +135,7 @@ def explore(
             bounds=bounds,
             complete=run.complete and not skipped,
             stopped=stopped,
-            properties=tuple(map(run.monitor.global_monitor.qualify_result, nonvacuous)),
+            properties=verdicts,
             distinct_states=None if search == "random" else run.states,
             transitions=run.transitions,
             depth=run.depth,

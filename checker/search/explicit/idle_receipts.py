@@ -71,8 +71,8 @@ def look_up_pairs(first, second, table, values):  # type: ignore[no-untyped-def]
 def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
     """Mark the unstable receipts in `search.uses`, and return whether the finished round has absorbed one.
 
-    The result means nothing if the search has been interrupted meanwhile. Raises ModelError or PropertyError if the
-    step of such a receipt cannot be built or checked; the state space is then useless.
+    The result means nothing if the search has been interrupted meanwhile. Raises ModelError if the step of such a
+    receipt cannot be built; the state space is then useless.
     """
     space, uses = search.space, search.uses
     taken, absorbed = np.flatnonzero(uses.how & TAKEN), np.flatnonzero(uses.how & ABSORBED)

@@ -30,6 +30,15 @@ PACKET_REDUNDANT = 64
 INTEGRITY = 128
 FIRST_USER_BIT = 256
 """The first bit for a user's own properties."""
+FAILURE = 1 << 31
+"""The bit that a search records when it takes a step in which the model or a property has raised an exception."""
+FAILED = -FAILURE
+"""The same bit in the columns `flags`, which are signed 32-bit numbers."""
+PROPERTY_BITS = 32
+ALL_BITS = (1 << PROPERTY_BITS) - 1
+
+FACTS_FAILED = 2
+"""In `FactMasks.strange`: the model raised an exception when it was asked for these facts."""
 
 
 @inlined
@@ -37,6 +46,8 @@ def check_state_facts(pasts, sends, facts, local, locals):
     """Return the Minimality bits of a local state: its asserted facts against those that its past requires."""
     past = locals.past[local]
     model = locals.model[local]
+    if facts.strange[model] == FACTS_FAILED:
+        return FAILED
     missing = False
     redundant = facts.strange[model] != 0
     for destination in range(pasts.newest.shape[1]):
@@ -56,6 +67,8 @@ def check_packet_facts(pasts, sends, dest_bits, facts, packet, packets):
     event = packets.event[packet]
     past = sends.past[event]
     copy = packets.copy[packet]
+    if facts.strange[copy] == FACTS_FAILED:
+        return FAILED
     bits = dest_bits[sends.dests[event]]
     missing = False
     redundant = facts.strange[copy] != 0

@@ -32,6 +32,7 @@ from .causal_pasts import (
 from .interning import intern_local, intern_packet, update_held
 from .local_checks import (
     CAUSAL_ORDER,
+    FAILED,
     INTEGRITY,
     NEEDLESS_DELAY,
     check_packet_facts,
@@ -42,6 +43,7 @@ from .message_lookup import find_event, matches_id
 from .protocol_tables import (
     ATOMIC,
     OPTIONAL,
+    RAISES,
     find_stored,
     intern_events,
     prepend_packets,
@@ -266,6 +268,18 @@ def build_step(
 
 
 @kernel
+def add_silent_step(steps, local_packets, after, flags):
+    """Store a step without alternatives that leads to the local state `after` and transmits nothing."""
+    step = steps.size[0]
+    steps.next[step] = after
+    steps.flags[step] = flags
+    steps.alternative[step] = -1
+    steps.first[step] = local_packets.size[0]
+    steps.length[step] = 0
+    steps.size[0] = step + 1
+
+
+@kernel
 def intern_start(model, process, pasts, sends, locals, rules, state_facts):
     """Intern the initial local state of a process. Initial states must be interned before all others."""
     new = pasts.size[0]
@@ -301,6 +315,9 @@ def build_steps(
             continue
         local = work.local[index]
         work.result[index] = steps.size[0]
+        if answer < len(protocol.kinds) and protocol.kinds[answer] & RAISES != 0:
+            add_silent_step(steps, local_packets, local, FAILED)
+            continue
         more = True
         while more:
             current = work.hand[index]
@@ -331,12 +348,15 @@ def flag_needless_delays(wanted, internal_answers, pasts, sends, held, locals, a
 
 @kernel
 def build_fault_steps(
-    wanted, starts, survivors, pasts, sends, held, locals, packets, steps, local_packets, rules, state_facts, protocol
+    wanted, starts, survivors, may_duplicate, pasts, sends, held, locals, packets, steps, local_packets, rules,
+    state_facts, protocol,
 ):  # fmt: skip
     """Build the step in which each local state crashes, or restarts in its model state from `starts`.
 
-    If the model recovers, `survivors` has the model state that survives the crash of each local state. The packets of a
-    crash are those that it may cut off, negated, and then the crash notices.
+    If the model recovers, `survivors` has the model state that survives the crash of each local state; CRASHED_ID if
+    `recover` raises, which makes the restart fail. The packets of a crash are those that it may cut off, negated, and
+    then the crash notices. If it may cut off any, and packets may be duplicated (`may_duplicate`), the next step leads
+    to the same local state with nothing left to cut off.
     """
     n = pasts.newest.shape[1]
     for index in range(len(wanted)):
@@ -344,7 +364,11 @@ def build_fault_steps(
         past, items, earlier = locals.past[local], np.int64(locals.held[local]), np.int64(locals.earlier[local])
         owner = pasts.owner[past]
         step = steps.size[0]
+        locals.fault[local] = step
         steps.first[step] = local_packets.size[0]
+        if locals.model[local] == CRASHED_ID and protocol.recovers and earlier == CRASHED_ID:
+            add_silent_step(steps, local_packets, local, FAILED)
+            continue
         if locals.model[local] == CRASHED_ID:
             start = earlier if protocol.recovers else starts[owner]
             new = intern_local(locals, pasts, sends, start, past, items, 0 if protocol.recovers else locals.sent[local])
@@ -373,7 +397,11 @@ def build_fault_steps(
         steps.alternative[step] = -1
         steps.length[step] = local_packets.size[0] - steps.first[step]
         steps.size[0] = step + 1
-        locals.fault[local] = step
+        if may_duplicate and steps.length[step] > 0 and local_packets.items[steps.first[step]] < 0:
+            settled = replace_tail(held, items, stored_of(held, items), protocol.events)
+            new = intern_local(locals, pasts, sends, locals.model[local], past, settled, locals.earlier[local])
+            locals.flags[new] |= locals.flags[local]
+            add_silent_step(steps, local_packets, new, 0)
 
 
 @kernel

@@ -11,7 +11,7 @@ reaches all live ones. A state is *quiescent* if only faults and optional sends 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from operator import itemgetter
 from typing import Any, NamedTuple
 
@@ -19,19 +19,23 @@ import numpy as np
 
 from precede.checker.core.properties import (
     GLOBAL_PROPERTIES,
+    SignalVerdict,
     UserProperty,
     depends_on_delivery_order,
     is_global,
+    judge_signal,
     property_name,
 )
 from precede.checker.core.result import PropertyResult
 from precede.checker.core.semantics.violations import common_messages, find_disagreement, find_inversion
-from precede.checker.support.errors import UsageError
+from precede.checker.core.vacuity import Evidence
+from precede.checker.support.errors import PropertyError, UsageError
+from precede.checker.support.verdicts import Verdict
 from precede.models import Message
 from . import local_checks
 from .decoding import Decoder
 from .enabled_actions import MissingSteps
-from .local_checks import FIRST_USER_BIT, PACKET_MISSING, PACKET_REDUNDANT, STATE_MISSING, STATE_REDUNDANT
+from .local_checks import FAILED, FIRST_USER_BIT, PACKET_MISSING, PACKET_REDUNDANT, STATE_MISSING, STATE_REDUNDANT
 from .tables import CRASHED_ID, Array, find_slot, pair_key
 
 Properties = tuple[str | UserProperty, ...]
@@ -40,7 +44,12 @@ LazyValues = dict[str, Callable[[], Any]]
 Arguments = tuple[LazyValues, dict[str, Any]]
 
 MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
-NO_PAIR_NOTE = "nothing was checked: no two processes ever delivered the same two messages"
+NO_PAIR = Evidence(
+    0, "no two processes ever delivered the same two messages", "allow two sends that have two destinations in common"
+)
+NO_STEP = Evidence(0, "no single process ever took a step", "for joint steps and faults, use a property of states")
+NO_PACKET = Evidence(0, "no packet was ever transmitted", "let a step transmit a Packet")
+SIGNAL_REMEDY = "let the property handle a Signal, which has `sender`, `to` and `control`"
 ONE_SENDER_NOTE = (
     "only messages of the same sender were compared, since no two processes shared messages of two senders"
 )
@@ -76,30 +85,47 @@ class GlobalMonitor:
         self.items = {bits[property_name(item)]: item for item in properties if is_global(item)}
         self.pending: set[int] = set()
         self._max_senders = 0
-        self._cache: dict[int, dict[bytes, bool]] = {bit: {} for bit in self.items}
+        self._cache: dict[int, dict[bytes, int]] = {bit: {} for bit in self.items}
+        """For each property, and each combination of the values that it reads: 0, its bit, or FAILED."""
         self._sequences: dict[tuple[tuple[Message, ...], frozenset[int]], int] = {}
         self._sequence_of = np.zeros(0, np.int32)
 
     def find_violations(self, bit: int, rows: Array) -> Array:
         """Return the indices of the `rows` that violate the property of `bit` (Agreement: if they are quiescent)."""
+        return np.flatnonzero(self.evaluate(bit, rows) == bit)
+
+    def evaluate(self, bit: int, rows: Array) -> Array:
+        """Return for each row 0 if the property of `bit` holds there, that bit if not, and FAILED if it raises."""
         item, results = self.items[bit], self._cache[bit]
         locals_ = rows[:, : self.space.processes]
         keys = np.ascontiguousarray(np.hstack(self._cache_key_columns(item, locals_)), np.int32)
         packed = keys.view(f"V{keys.shape[1] * keys.itemsize}").ravel()
         distinct, places, inverse = np.unique(packed, return_index=True, return_inverse=True)
-        wrong = []
+        outcomes = []
         for key, place in zip(distinct.tolist(), places.tolist(), strict=True):
             if key not in results:
-                results[key] = self._is_violated(item, locals_[place].tolist())
-            wrong.append(results[key])
-        return np.flatnonzero(np.array(wrong, bool)[inverse])
+                try:
+                    results[key] = bit if self._is_violated(item, locals_[place].tolist()) else 0
+                except PropertyError as error:
+                    self.space.model.defer(error)
+                    results[key] = FAILED
+            outcomes.append(results[key])
+        return np.array(outcomes, np.int32)[inverse]
+
+    def collect_evidence(self) -> dict[str, Evidence]:
+        """Count, for TotalOrder and the user's properties, the distinct combinations of values that they were given."""
+        evidence = {}
+        for bit, item in self.items.items():
+            if isinstance(item, UserProperty):
+                evidence[item.name] = Evidence(len(self._cache[bit]))
+            elif item == "TotalOrder":
+                evidence[item] = Evidence(len(self._cache[bit])) if self._max_senders else NO_PAIR
+        return evidence
 
     def qualify_result(self, result: PropertyResult) -> PropertyResult:
-        """Weaken `holds` for TotalOrder to `incomplete`, or add a note, if the bound left little to compare."""
-        if result.verdict != "holds" or result.name != "TotalOrder" or self._max_senders > 1:
+        """Add a note to `holds` for TotalOrder if the bound left little to compare."""
+        if result.verdict != Verdict.HOLDS or result.name != "TotalOrder" or self._max_senders > 1:
             return result
-        if not self._max_senders:
-            return replace(result, verdict="incomplete", note=NO_PAIR_NOTE, empty=True)
         is_small = self.space.processes < 4 and self.space.bounds.self_addressed == "forbidden"
         return replace(result, note=f"{ONE_SENDER_NOTE}; {MORE_PROCESSES_HINT}" if is_small else ONE_SENDER_NOTE)
 
@@ -155,46 +181,114 @@ def assign_bits(properties: Properties) -> dict[str, int]:
 
 
 class CachedProperty(NamedTuple):
-    """A user's property with its bit and its cached results (True: violated). `key_of` gives the cache key."""
+    """A user's property with its bit and its cached results: 0, its bit, or FAILED. `key_of` gives the cache key."""
 
     item: UserProperty
     bit: int
     key_of: Callable[[dict[str, Any]], Any]
-    results: dict[Any, bool]
+    results: dict[Any, int]
+
+
+@dataclass
+class SignalChecks:
+    """A user's property of packets with what it says of each signal.
+
+    `verdicts` is keyed by the signal's packet number and its sender's causal past; 0 if the property reads no past.
+    """
+
+    item: UserProperty
+    bit: int
+    verdicts: dict[tuple[int, int], SignalVerdict] = field(default_factory=dict)
 
 
 class PropertyMonitor:
-    """Evaluates a user's properties on new local states, packets and steps, once for each distinct argument list."""
+    """Evaluates a user's properties on new local states, packets and steps, once for each distinct argument list.
+
+    Some of these may be in no run. So an exception becomes the flag FAILED, if the search defers failures.
+    """
 
     def __init__(self, decoder: Decoder, properties: Properties) -> None:
         self.decoder = decoder
         self.space = decoder.space
         bits = assign_bits(properties)
         self.by_kind: dict[str, list[CachedProperty]] = {"state": [], "packet": [], "step": []}
+        self._signal_checks: dict[str, SignalChecks] = {}
         for p in properties:
             if isinstance(p, UserProperty) and p.kind in self.by_kind:
                 key_of = itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs))
                 self.by_kind[p.kind].append(CachedProperty(p, bits[p.name], key_of, {}))
+                if p.covers_signals:
+                    self._signal_checks[p.name] = SignalChecks(p, bits[p.name])
         self.active = any(self.by_kind.values())
         self.by_name = {property_name(item): item for item in properties}
         self.global_monitor = GlobalMonitor(decoder, properties, bits)
         if any(map(depends_on_delivery_order, properties)):
             self.space.track_delivery_order()
+        if "NoNeedlessDelay" in properties:
+            self.space.check_queued_packets()
         self._locals = 0
         self._packets = 1
         self._joint_steps = 0
+        self._checked_steps = 0
 
     def _evaluate(self, kind: str, values: LazyValues, key: dict[str, Any]) -> int:
-        """Return the bits of the violated properties of one kind; `key` has a number for each of the `values`."""
-        bits = 0
+        """Return the flags that the properties of one kind set; `key` has a number for each of the `values`."""
+        flags = 0
         for item, bit, key_of, results in self.by_kind[kind]:
             cache_key = key_of(key)
-            violates = results.get(cache_key)
-            if violates is None:
-                violates = results[cache_key] = not item.judge(**{name: values[name]() for name in item.needs})
-            if violates:
-                bits |= bit
+            if cache_key not in results:
+                try:
+                    results[cache_key] = 0 if item.judge(**{name: values[name]() for name in item.needs}) else bit
+                except PropertyError as error:
+                    self.space.model.defer(error)
+                    results[cache_key] = FAILED
+            flags |= results[cache_key]
+        return flags
+
+    def _evaluate_signal(self, packet: int, sender: int) -> int:
+        """Return the bits of the properties that a signal violates. `sender` is the local state after its step."""
+        space, bits = self.space, 0
+        for checks in self._signal_checks.values():
+            reads_past = "past" in checks.item.needs
+            past = int(space.locals.past[sender]) if reads_past else 0
+            if (packet, past) not in checks.verdicts:
+                values = {
+                    "model": space.calls.model,
+                    "packet": space.model.copies[space.packets.copy[packet]],
+                    "past": self.decoder.decode_past(past) if reads_past else None,
+                }
+                checks.verdicts[packet, past] = judge_signal(checks.item, values)
+            if checks.verdicts[packet, past].is_violated:
+                bits |= checks.bit
         return bits
+
+    def collect_evidence(self, is_reached: Array) -> dict[str, Evidence]:
+        """Count the instances of each property whose instances are not just the sends or deliveries.
+
+        `is_reached` is the mask of the local states that the search has reached.
+        """
+        space, size = self.space, int(self.space.packets.size[0])
+        states = int(np.count_nonzero(space.locals.model[: len(is_reached)][is_reached] != CRASHED_ID))
+        packets = int(np.count_nonzero(space.packets.event[:size][space.packets.reached[:size] != 0]))
+        evidence = self.global_monitor.collect_evidence() | {"Minimality": Evidence(states + packets)}
+        for cached in self.by_kind["state"]:
+            evidence[cached.item.name] = Evidence(states)
+        for cached in self.by_kind["step"]:
+            evidence[cached.item.name] = NO_STEP._replace(evaluated=self._checked_steps)
+        for cached in self.by_kind["packet"]:
+            evidence[cached.item.name] = self._count_packets_and_signals(cached.item, packets)
+        return evidence
+
+    def _count_packets_and_signals(self, item: UserProperty, packets: int) -> Evidence:
+        """Return the evidence for a property that was evaluated on so many `packets`, and perhaps on signals."""
+        checked = self._signal_checks[item.name].verdicts if item.covers_signals else {}
+        verdicts = [verdict for (packet, _), verdict in checked.items() if self.space.packets.reached[packet]]
+        reasons = [verdict.skipped for verdict in verdicts if verdict.skipped]
+        evaluated = packets + len(verdicts) - len(reasons)
+        if not reasons:
+            return NO_PACKET._replace(evaluated=evaluated)
+        reason = f"only signals were transmitted, and the property skipped them all ({reasons[0]})"
+        return Evidence(evaluated, reason, SIGNAL_REMEDY, len(reasons), reasons[0])
 
     def check_new_objects(self) -> None:
         """Check the local states and packets that are new since the last call."""
@@ -233,7 +327,7 @@ class PropertyMonitor:
             process = int(space.pasts.owner[space.locals.past[local]])
             number = int(space.locals.sent[local] - space.locals.earlier[local]) + 1
             for choice, dests in enumerate(space.choices[process].tolist()):
-                if dests >= 0:
+                if dests >= 0 and (space.scenario is None or choice == space.scripted_choice(local)):
                     message = Message(process + 1, number, space.sets[dests])
                     self._check_step(local, message, int(space.send_steps.items[space.locals.sends[local] + choice]))
 
@@ -248,12 +342,15 @@ class PropertyMonitor:
         or None for an internal step."""
         space = self.space
         while step >= 0:
-            flags = int(space.locals.flags[space.steps.next[step]])
-            first = int(space.steps.first[step])
-            for packet in space.local_packets.items[first : first + space.steps.length[step]]:
+            after, first = int(space.steps.next[step]), int(space.steps.first[step])
+            flags = int(space.locals.flags[after])
+            for packet in space.local_packets.items[first : first + space.steps.length[step]].tolist():
                 flags |= int(space.packets.flags[packet])
-            if self.by_kind["step"]:
-                flags |= self._evaluate("step", *self._step_arguments(before, event, int(space.steps.next[step])))
+                if self._signal_checks and not space.packets.event[packet]:
+                    flags |= self._evaluate_signal(packet, after)
+            if self.by_kind["step"] and not space.steps.flags[step] & FAILED:
+                self._checked_steps += 1
+                flags |= self._evaluate("step", *self._step_arguments(before, event, after))
             space.steps.flags[step] |= flags
             step = int(space.steps.alternative[step])
 

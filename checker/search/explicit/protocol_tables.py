@@ -28,8 +28,10 @@ from .message_lookup import matches_id
 from .tables import Array
 
 ATOMIC = 1
+RAISES = 2
 OPTIONAL = DEADLOCK
-"""The bits of `ProtocolTables.kinds`. OPTIONAL is also set in the `flags` of a step, where DEADLOCK cannot occur."""
+"""The bits of `ProtocolTables.kinds`. RAISES marks the entry that stands for an exception of the model. OPTIONAL is
+also set in the `flags` of a step, where DEADLOCK cannot occur."""
 
 
 class ProtocolTables(NamedTuple):
@@ -38,7 +40,7 @@ class ProtocolTables(NamedTuple):
     forwards: bool  # whether stored and carried messages are tracked
     partial_sends: bool
     recovers: bool
-    kinds: Array  # for each alternative in `CallResults`: ATOMIC and OPTIONAL; 0 beyond its end
+    kinds: Array  # for each alternative in `CallResults`: ATOMIC, RAISES and OPTIONAL; 0 beyond its end
     first_named: Array  # for each copy, and one more: where its messages begin in `named`
     named: Array  # the messages in the control information of the copies
     carried: Array  # for each packet: the list of the send events that it carries

@@ -49,8 +49,6 @@ class RandomWalks(Search):
     def _continue_walk(self) -> bool:
         """Continue the walk; return whether it has ended."""
         self.check_global(self.row[None], lambda _: ViolationSite(int(self.length[0]), 0, -1))
-        for bit in (self.violations.keys() & self.monitor.global_monitor.items.keys()) - self.paths.keys():
-            self.paths[bit] = self.path[: self.length[0]].tolist()
         budget = 1 if self.monitor.global_monitor.items else STEPS_PER_BATCH
         worker = self.workers[0]
         self.reset_buffers(worker, 1)
@@ -60,12 +58,18 @@ class RandomWalks(Search):
         self.transitions += int(self.length[0]) - old_length
         for bit in split_bits(int(found.mask[0])):
             if bit not in self.violations:
-                self.violations[bit] = ViolationSite(int(self.length[0]), 0, int(found.action[bit.bit_length() - 1]))
-                self.depth = max(self.depth, self.violations[bit].steps)
-                self.paths[bit] = self.path[: self.length[0]].tolist()
+                site = ViolationSite(int(self.length[0]), 0, int(found.action[bit.bit_length() - 1]))
+                self.depth = max(self.depth, site.steps)
+                self.record_violation(bit, site)
         if worker.missing.row_count[0]:
             self.compute_missing(worker.missing)
         return bool(ended)
+
+    def record_violation(self, bit: int, site: ViolationSite) -> None:
+        """Also keep the walk that has led to the violation."""
+        if site.steps:
+            self.paths[bit] = self.path[: site.depth].tolist()
+        super().record_violation(bit, site)
 
     def widen(self, length: int) -> None:
         """Lengthen the state vector to hold more packets in transit."""

@@ -16,18 +16,17 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import is_global
 from precede.checker.core.result import Schedule
-from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
+from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.stop_reason import Stopped
 from precede.models import Model
 from .breadth_first import BreadthFirstSearch
 from .enabled_actions import MissingSteps, SystemConfig
 from .idle_receipts import find_receipts, mark_unstable_receipts
-from .local_checks import DEADLOCK, NEEDLESS_DELAY
+from .local_checks import DEADLOCK, FAILED, FAILURE, NEEDLESS_DELAY
 from .property_monitors import Properties
 from .reduced_cycles import has_fair_component, may_have_cycle
 from .reduced_successors import (
     ABSORBED,
-    CRASHES,
     NO_EDGES,
     UNDELIVERED_EDGES,
     UNSTABLE,
@@ -39,7 +38,7 @@ from .reduced_successors import (
     intern_state,
 )
 from .search import PROPERTY_BITS, Search, ViolationSite, split_bits
-from .state_vectors import FirstViolations, Scratch
+from .state_vectors import CRASHES, FirstViolations, Scratch
 from .successors import MAX_ALTERNATIVES
 from .tables import Array, new_hash_index, reserve, reserve_hashed
 
@@ -120,7 +119,7 @@ class ReducedSearch(Search):
                     break
             except ImpureModel:
                 raise
-            except (ModelError, PropertyError):  # on a step that may be in no run: the full search finds out
+            except ModelError:  # on a step that may be in no run: the full search finds out
                 self.watch.reason = NOTHING_REDUCED
                 return
         else:
@@ -139,7 +138,7 @@ class ReducedSearch(Search):
     def _search_round(self) -> bool:
         """Search the reduced graph from its initial state; return whether all its states were expanded."""
         counters = np.zeros(1, np.int64), np.zeros(1, np.int64)
-        bits = sum(self.wanted) & ~DEADLOCK
+        bits = sum(self.wanted) & ~DEADLOCK | FAILED
         self.rules = ReductionRules(self.max_replies, self.watched, bits, self.recorded, *counters)
         self.uses.how[:] &= UNSTABLE
         self.edges = StepEdges._make([*(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)])
@@ -203,14 +202,14 @@ class ReducedSearch(Search):
 
     def _collect_paths(self, found: FirstViolations) -> None:
         """Keep the path to each new violation, with the steps that this round absorbs."""
-        for bit in split_bits(int(found.mask[0]) & sum(self.wanted) & ~sum(self.violations)):
+        for bit in split_bits(int(found.mask[0]) & (sum(self.wanted) | FAILURE) & ~sum(self.violations)):
             number, last = (int(column[bit.bit_length() - 1]) for column in (found.row, found.action))
             actions = []
             while number > 0:
                 actions.append(int(self.stored.action[number]))
                 number = int(self.stored.parent[number])
             self._paths[bit] = actions[::-1], last, np.flatnonzero(self.uses.how & ABSORBED)
-            self.violations[bit] = ViolationSite(len(actions), -bit, last)
+            self.record_violation(bit, ViolationSite(len(actions), -bit, last))
 
     def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, with its absorbed receipts and deferred faults, and its last two states."""

@@ -18,17 +18,36 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.checker.support.native.kernels import inlined, kernel
-from .enabled_actions import FIFO_DELIVERY, UNKNOWN_STEP, has_undelivered, select_receives
+from .enabled_actions import (
+    FIFO_DELIVERY,
+    UNKNOWN_STEP,
+    blocks_queue,
+    has_undelivered,
+    look_up_receive,
+    look_up_receives,
+    report_recoveries,
+    select_receives,
+)
 from .local_checks import DEADLOCK, NEEDLESS_DELAY
 from .local_steps import UNKNOWN, WAITS_NEEDLESSLY
 from .protocol_tables import OPTIONAL
-from .state_vectors import FAULT_BITS, faults_used, insert_packet, is_repeated, record_bits, remove_packet
+from .state_vectors import (
+    CRASHES,
+    DUPLICATES,
+    FAULT_BITS,
+    LOSSES,
+    RESTARTS,
+    faults_used,
+    insert_packet,
+    is_repeated,
+    record_bits,
+    remove_packet,
+)
 from .successors import MAX_ALTERNATIVES
-from .tables import CRASHED_ID, Array, find_slot, mix, pair_key
+from .tables import CRASHED_ID, Array, mix
 
 TAKEN, ABSORBED, UNSTABLE = 1, 2, 4
 """The bits of `StepUses.how`. An UNSTABLE step is idle, but its packet may have an effect in a later local state."""
-DUPLICATES, LOSSES, CRASHES, RESTARTS = range(4)
 NO_EDGES, UNDELIVERED_EDGES, ALL_EDGES = range(3)
 MAX_CHAIN = 4096
 """After this many receipts in one absorption, idle receipts are taken to answer each other for ever."""
@@ -75,19 +94,6 @@ class ReductionRules(NamedTuple):
 
 
 @inlined
-def find_receipt(local, packet, known_steps, missing):
-    """Return the step that receives a packet, or a code for waiting; if unknown, UNKNOWN_STEP, listed if room is."""
-    place = find_slot(known_steps.keys, pair_key(local, packet))
-    if known_steps.keys[place] != np.uint64(0):
-        return np.int64(known_steps.values[place])
-    if missing.pair_count[0] < len(missing.pairs):
-        missing.pairs[missing.pair_count[0], 0] = local
-        missing.pairs[missing.pair_count[0], 1] = packet
-        missing.pair_count[0] += 1
-    return np.int64(UNKNOWN_STEP)
-
-
-@inlined
 def absorb(row, system, rules, uses, packets, steps, known_steps, local_packets, missing):
     """Take idle receipts in `row` until none is enabled. Return False if a receipt is not computed yet."""
     index, blocked, chain, is_known = system.head, -1, 0, True
@@ -97,7 +103,10 @@ def absorb(row, system, rules, uses, packets, steps, known_steps, local_packets,
     while index < len(row) and row[index] != 0:
         packet = row[index]
         process = packets.to[packet]
-        step = find_receipt(row[process], packet, known_steps, missing)
+        if packets.channel[packet] == blocked:
+            index += 1
+            continue
+        step = look_up_receive(row[process], packet, known_steps, missing)
         is_known = is_known and step != UNKNOWN_STEP
         if (
             step >= 0
@@ -107,7 +116,6 @@ def absorb(row, system, rules, uses, packets, steps, known_steps, local_packets,
             and steps.flags[step] & rules.bits == 0
             and uses.how[step] & UNSTABLE == 0
             and process != rules.watched
-            and packets.channel[packet] != blocked
         ):
             uses.how[step] |= ABSORBED
             uses.local[step] = row[process]
@@ -122,7 +130,7 @@ def absorb(row, system, rules, uses, packets, steps, known_steps, local_packets,
                     rules.is_endless[0] = 1
                     return False
             continue
-        if system.queued and (step >= 0 or step == UNKNOWN_STEP or system.channel == FIFO_DELIVERY):
+        if blocks_queue(step, system):
             blocked = packets.channel[packet]
         index += 1
     return is_known
@@ -252,12 +260,13 @@ def expand_reduced(
     for number in numbers:
         row = states.row[number]
         count = 0
-        while head + count < width and row[head + count] != 0:  # `absorb` has had all these receipts computed
-            packet = row[head + count]
-            scratch.status[count] = find_receipt(row[packets.to[packet]], packet, known_steps, missing)
+        while head + count < width and row[head + count] != 0:
             count += 1
+        is_known = look_up_receives(row, count, system, packets, known_steps, missing, scratch.status)
+        if system.reports_recoveries and not report_recoveries(row, system, locals, known_steps, missing):
+            is_known = False
         select_receives(row, count, system, packets, scratch.status, scratch.allowed)
-        total = list_moves(row, count, system, locals, packets, send_steps, missing, scratch, moves)
+        total = list_moves(row, count, system, locals, packets, send_steps, missing, scratch, moves) if is_known else -1
         is_complete, transitions, first_edge = total >= 0, 0, edges.size[0]
         if is_complete:
             for index in range(count):

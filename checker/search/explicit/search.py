@@ -18,8 +18,10 @@ from precede.checker.core.properties import LIVENESS
 from precede.checker.core.result import Schedule
 from precede.checker.support.errors import ModelError
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
+from ..failures import replay_failure
 from .decoding import Decoder
 from .enabled_actions import RENDEZVOUS, MissingSteps
+from .local_checks import FAILED, FAILURE, PROPERTY_BITS
 from .property_monitors import Properties, PropertyMonitor
 from .protocol_tables import OPTIONAL
 from .state_space import StateSpace
@@ -30,7 +32,6 @@ from .visited import new_index, rehash_states
 
 BLOCK_SIZE = 8192
 """The number of states expanded before the search checks its limits and computes missing local steps."""
-PROPERTY_BITS = 31
 MAX_IN_TRANSIT = 500
 """The most packets that one state may have in transit."""
 
@@ -73,6 +74,8 @@ class Search:
 
     `decoder` turns numbers into Python values, `monitor` evaluates properties in Python, and `watch` enforces the
     limits. `violations` maps each violated bit to its first occurrence. Subclasses choose the order of the search.
+
+    An exception of the model or of a property is stored with its step. The search raises it when it takes that step.
     """
 
     def __init__(
@@ -83,6 +86,7 @@ class Search:
         self.monitor = monitor
         self.watch = watch
         self.wanted = wanted
+        space.model.defers_failures = True
         self.initial = space.initial_state()
         self.violations: dict[int, ViolationSite] = {}
         self.states = 1
@@ -104,7 +108,15 @@ class Search:
             self.monitor.check_new_objects()
         flags = int(np.bitwise_or.reduce(self.space.locals.flags[self.initial[: self.space.processes]]))
         for bit in split_bits(flags):
-            self.violations[bit] = ViolationSite(0, 0, -1)
+            self.record_violation(bit, ViolationSite(0, 0, -1))
+
+    def record_violation(self, bit: int, site: ViolationSite) -> None:
+        """Keep the first violation of a bit. For FAILURE, raise the ModelError or PropertyError, with the run to it."""
+        self.violations[bit] = site
+        if bit == FAILURE:
+            space, properties = self.space, tuple(self.monitor.by_name.values())
+            schedule = self.trace_to(site)[0] if site.steps else ()
+            raise replay_failure(space.calls, space.bounds, space.scenario, properties, schedule, space.model.failure)
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
@@ -276,12 +288,15 @@ class Search:
             if item == "SendProgress":
                 wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
             else:
-                wrong = monitor.find_violations(bit, rows)
+                flags = monitor.evaluate(bit, rows)
+                wrong, failing = np.flatnonzero(flags == bit), np.flatnonzero(flags == FAILED)
+                if len(failing):
+                    self.record_violation(FAILURE, site_at(int(failing[0])))
             if item in LIVENESS and len(wrong):
                 monitor.pending.add(bit)
                 wrong = wrong[self._find_quiescent(rows[wrong])]
             if len(wrong):
-                self.violations[bit] = site_at(int(wrong[0]))
+                self.record_violation(bit, site_at(int(wrong[0])))
 
     def refused_sends(self, rows: Array) -> Array:
         """Return the sends that the bound allows but that have no transition: Booleans (states, processes * width)."""
@@ -336,7 +351,7 @@ class Search:
             if bit not in self.violations:
                 position = bit.bit_length() - 1
                 row = int(found.row[position])
-                self.violations[bit] = ViolationSite(depth_of(row), row, int(found.action[position]))
+                self.record_violation(bit, ViolationSite(depth_of(row), row, int(found.action[position])))
 
 
 @contextmanager

@@ -8,7 +8,7 @@ state with its causal past, and a *copy* is a packet as the model sees it. *Kern
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial, wraps
 from operator import call
 from typing import Any, ParamSpec, TypeVar
@@ -22,12 +22,13 @@ from precede.checker.core.protocols import Crashed, OptionalStep
 from precede.checker.core.scenario import Scenario, required_arrivals
 from precede.checker.programs.model import as_program
 from precede.checker.support.errors import ModelError, UsageError
-from precede.models import Message, Model, Packet, Signal, State, Step
+from precede.models import Joint, Message, Model, Packet, Signal, State, Step
 from . import call_batches, local_steps
 from .call_batches import INCARNATION_FACTOR, list_new_receives, list_new_sends, prepare_receives, store_receive_steps
 from .call_results import ResultStore
 from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED, MissingSteps, ScenarioMasks, SystemConfig
 from .interning import intern_joint
+from .local_checks import FAILED
 from .local_steps import INTERNAL, NONE, StepBatch, StepRules, build_fault_steps, build_steps, intern_start
 from .parallel_calls import (
     FACTS,
@@ -41,6 +42,7 @@ from .parallel_calls import (
     do_nothing,
 )
 from .protocol_tables import ProtocolTables
+from .speculative_calls import SpeculativeCalls, without_queries
 from .tables import CRASHED_ID, Array, Storage, append, reserve, reserve_hashed, reserve_map
 
 Parameters = ParamSpec("Parameters")
@@ -107,9 +109,11 @@ class StateSpace(Storage):
             has_internal=model_class.internal is not Model.internal or "optional" in calls.hooks,
             has_joint=model_class.joint is not Model.joint,
             partial_sends=bounds.cuts_sends,
+            reports_recoveries=calls.recovers and calls.labels() is not None,
         )
         self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)
         self.caller = ParallelCaller(self)
+        self.speculative = SpeculativeCalls(self)
         self.rules = StepRules(
             dest_bits=np.array([sum(1 << (d - 1) for d in dests) for dests in self.sets], np.uint64),
             per_process=self.per_process,
@@ -149,6 +153,17 @@ class StateSpace(Storage):
         else:
             self._orders_by_events = True
 
+    def check_queued_packets(self) -> None:
+        """Look for needless delays also among the packets that a queue holds back."""
+        self.system = self.system._replace(checks_queued=self.system.queued)
+
+    def scripted_choice(self, local: int) -> int:
+        """Return which of its destination sets the scenario lets a local state send to now; -1 if none."""
+        past, sent = self.locals.past[local], self.locals.sent[local]
+        owner = self.pasts.owner[past]
+        must_wait = np.any(self.script.after[owner, sent] & ~self.pasts.own[past])
+        return -1 if must_wait else int(self.script.choice[owner, sent])
+
     def initial_state(self) -> Array:
         """Intern the initial global state and return its state vector, which is always the same."""
         row = np.zeros(self.system.head + self.max_packets, np.int32)
@@ -174,13 +189,16 @@ class StateSpace(Storage):
         return MissingSteps._make([*lists, np.zeros(1, np.int64)])
 
     def max_missing_pairs(self, successors: int) -> int:
-        """Return an upper bound on the number of receipts that can be missing for one state."""
-        return self.max_packets + (successors if self.system.channel == RENDEZVOUS else 0)
+        """Return an upper bound on the number of receipts and queries that can be missing for one state."""
+        recoveries = self.processes if self.system.reports_recoveries else 0
+        return self.max_packets + recoveries + (successors if self.system.channel == RENDEZVOUS else 0)
 
     def compute_missing(self, missing: MissingSteps, interrupted: Interrupted) -> bool:
-        """Remove duplicates from `missing` and compute all its local steps; return False if interrupted."""
+        """Compute all that is `missing`, and remove its duplicates and queries; return False if interrupted."""
         self.known_steps = reserve_map(self.known_steps, int(missing.pair_count[0]))
         call_batches.deduplicate_missing(missing, self.known_steps, self.locals)
+        if self.system.checks_queued or self.system.reports_recoveries:
+            self.speculative.answer_queries(missing)
         pairs, locals_, others = (int(c[0]) for c in (missing.pair_count, missing.local_count, missing.other_count))
         if not self.call_receives(missing.pairs[:pairs], interrupted):
             return False
@@ -235,7 +253,8 @@ class StateSpace(Storage):
     def _finish_sends(self, batch: CallBatch, interrupted: Interrupted) -> bool:
         states, wanted = self.model.states, batch.requests
         self._prefetch(lambda: [(states[s], self._build_message(*m)) for s, *m in wanted.tolist()], interrupted)
-        values = self.caller.finish(batch, interrupted)
+        with self.calls.marks_apart() if self.scenario else nullcontext():  # see `count_scripted_sends`
+            values = self.caller.finish(batch, interrupted)
         if values is None or not self._flush(interrupted):
             return False
         call_batches.cache_send_results(self.send_cache, wanted, np.array(values, np.int32), self.choices)
@@ -243,7 +262,7 @@ class StateSpace(Storage):
 
     def begin_calls(self, missing: MissingSteps) -> tuple[CallBatch, CallBatch]:
         """Let the workers begin the receipts and sends for `missing`. Call `finish_calls` before `compute_missing`."""
-        receipts = self.begin_receives(missing.pairs[: missing.pair_count[0]])
+        receipts = self.begin_receives(without_queries(missing.pairs[: missing.pair_count[0]]))
         return receipts, self._begin_sends(np.unique(missing.locals[: missing.local_count[0]]))
 
     def finish_calls(self, batches: tuple[CallBatch, CallBatch], interrupted: Interrupted) -> bool:
@@ -272,7 +291,10 @@ class StateSpace(Storage):
             for state, packet in zip(model.states.values_of(states), model.copies.values_of(copies), strict=True):
                 if interrupted():
                     return None
-                values.append(store(steps) if (steps := self._receive(state, packet)) else -1)
+                try:
+                    values.append(store(steps) if (steps := self._receive(state, packet)) else -1)
+                except ModelError as error:
+                    values.append(model.store_failure(error))
             return values
         for request in requests.tolist():
             if interrupted():
@@ -282,11 +304,18 @@ class StateSpace(Storage):
             elif kind == INTERNAL_CALL:
                 values += self._store_internal_steps(*request)
             else:
-                values.append(store(self.run_model_send(*request)))
+                try:
+                    values.append(store(self.run_model_send(*request)))
+                except ModelError as error:
+                    values.append(model.store_failure(error))
         return values
 
     def _store_internal_steps(self, model: int, owner: int) -> tuple[int, int]:
-        steps = self.calls.internal(owner + 1, self.model.states[model]) if model else ()
+        try:
+            steps = self.calls.internal(owner + 1, self.model.states[model]) if model else ()
+        except ModelError as error:
+            failure = self.model.store_failure(error)
+            return failure, failure
         every = self.model.store(steps)
         if "optional" not in self.calls.hooks:
             return every, every
@@ -382,6 +411,8 @@ class StateSpace(Storage):
         self._build_batch(work, run=run)
         self.locals.sends[wanted] = int(self.send_steps.size[0]) + width * np.arange(len(wanted))
         append(self.send_steps, work.result)
+        if self.scenario:
+            self.speculative.count_scripted_sends(wanted)
 
     def build_internals_and_faults(self, wanted: Array, internal: Array) -> None:
         """Build the internal steps and faults of these local states; `internal` has their result indices."""
@@ -397,16 +428,25 @@ class StateSpace(Storage):
         if len(self.starts):
             models = self.locals.model[wanted].tolist() if self.protocol.recovers else []
             survivors = np.array([*map(self._find_survivor, models)], np.int32)
-            self._reserve(len(wanted))
+            may_duplicate = self.protocol.partial_sends and self.bounds.duplicates > 0
+            self._reserve(2 * len(wanted) if may_duplicate else len(wanted))
             build_fault_steps(
-                wanted, self.starts, survivors, self.pasts, self.sends, self.held, self.locals, self.packets,
-                self.steps, self.local_packets, self.rules, self.model.state_facts, self.protocol,
+                wanted, self.starts, survivors, may_duplicate, self.pasts, self.sends, self.held, self.locals,
+                self.packets, self.steps, self.local_packets, self.rules, self.model.state_facts, self.protocol,
             )  # fmt: skip
 
     def _find_survivor(self, model: int) -> int:
-        """Return the number of the model state in which a process restarts if it crashes in the state `model`."""
+        """Return the number of the model state in which a process restarts if it crashes in the state `model`.
+
+        That is CRASHED_ID if `recover` raises. The bound may allow no such restart, so the call is speculative.
+        """
         if model not in self._survivors:
-            self._survivors[model] = self.model.states.intern(self.calls.recover(self.model.states[model]))
+            try:
+                with self.calls.marks_apart():
+                    self._survivors[model] = self.model.states.intern(self.calls.recover(self.model.states[model]))
+            except ModelError as error:
+                self.model.defer(error)
+                self._survivors[model] = CRASHED_ID
             self._flush()
         return self._survivors[model]
 
@@ -448,10 +488,17 @@ class StateSpace(Storage):
         first: list[int] = []
         states: list[list[int]] = []
         more: list[int] = []
+        failed: list[int] = []
         for row in distinct:
             numbers.append(intern_joint(self.joints, row, self.processes))
             models = [int(self.locals.model[local]) for local in row]
-            joint = self.calls.joint(tuple(self.model.states[m] for m in models)) if all(models) else ()  # none crashed
+            before = tuple(self.model.states[m] for m in models)
+            try:
+                joint = () if CRASHED_ID in models else self.calls.joint(before)
+            except ModelError as error:
+                self.model.defer(error)
+                failed.append(numbers[-1])
+                joint = (Joint("", before),)
             answers = self.model.store_joint(joint)
             first.append(len(states) if answers else -1)
             states += answers
@@ -469,6 +516,7 @@ class StateSpace(Storage):
             np.array(states, np.int32).reshape(-1, self.processes), np.array(more, np.int32), self.pasts, self.sends,
             self.held, self.locals, self.rules, self.model.state_facts, self.protocol,
         )  # fmt: skip
+        self.joint_steps.flags[self.joints.first[failed]] |= FAILED
 
 
 def new_step_batch(count: int) -> StepBatch:

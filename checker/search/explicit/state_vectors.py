@@ -17,13 +17,14 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.checker.support.native.kernels import inlined, kernel
-from .local_checks import NEEDLESS_DELAY
+from .local_checks import ALL_BITS, NEEDLESS_DELAY, PROPERTY_BITS
 from .tables import Array, mix
 
 NEGATIVE_INDICES = False
 
 FAULT_BITS = 7
 """The number of bits for each fault counter: duplicates, losses, crashes, restarts."""
+DUPLICATES, LOSSES, CRASHES, RESTARTS = range(4)
 
 
 class FirstViolations(NamedTuple):
@@ -77,10 +78,10 @@ def record_bits(found, bits, row, action):
 
     A needless delay counts in states only. Found on a step, it could hide a shorter run to another state of the level.
     """
-    new = bits & ~found.mask[0] & ~(NEEDLESS_DELAY if action >= 0 else 0)
+    new = np.int64(bits) & ALL_BITS & ~found.mask[0] & ~(NEEDLESS_DELAY if action >= 0 else 0)
     if new != 0:
         found.mask[0] |= new
-        for bit in range(31):
+        for bit in range(PROPERTY_BITS):
             if (new >> bit) & 1:
                 found.row[bit] = row
                 found.action[bit] = action
@@ -152,6 +153,15 @@ def cut_packets(row, head, queued, channels, negated, first, count, cut):
     return True
 
 
+@kernel
+def may_be_cut(packet, crash, steps, local_packets):
+    """Return whether the step `crash` of a live process may cut off this packet; see `build_fault_steps`."""
+    for item in range(steps.first[crash], steps.first[crash] + steps.length[crash]):
+        if local_packets.items[item] == -packet:
+            return True
+    return False
+
+
 @inlined
 def transmit(row, step, system, packets, steps, local_packets, missing):
     """Put the packets of a local step in transit, and return the change of the state's hash. If the state vector is too
@@ -177,7 +187,7 @@ def apply_step(row, process, step, system, locals, packets, steps, local_packets
 
 @kernel
 def faults_used(row, system, kind):
-    """Return how many faults of this kind (0 duplicates, 1 losses, 2 crashes, 3 restarts) have occurred."""
+    """Return how many faults of this kind, such as LOSSES, have occurred."""
     return (row[system.processes] >> (FAULT_BITS * kind)) & ((1 << FAULT_BITS) - 1)
 
 

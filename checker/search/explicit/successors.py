@@ -37,11 +37,12 @@ from .enabled_actions import (
     look_up_sends,
     prefetch_look_ups,
     prefetch_steps,
+    report_recoveries,
     scenario_allows,
     select_receives,
 )
 from .interning import find_joint
-from .local_checks import DEADLOCK, NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT
+from .local_checks import DEADLOCK, FAILED, NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT
 from .local_steps import WAITS_NEEDLESSLY
 from .protocol_tables import OPTIONAL
 from .state_vectors import (
@@ -54,6 +55,7 @@ from .state_vectors import (
     insert_packet,
     is_repeated,
     mark_reached,
+    may_be_cut,
     record_bits,
     remove_packet,
     start_successor,
@@ -148,6 +150,8 @@ def add_rendezvous(
                     complete = complete and receipt != UNKNOWN_STEP
                     possible = False
                     continue
+                if steps.flags[receipt] & FAILED != 0 and steps.next[receipt] == new[process]:
+                    record_bits(found, FAILED, number, -1)  # `receive` has raised, before a later receiver could refuse
                 count = count_alternatives(steps, receipt)
                 receipt, rest, product = receipt + rest % count, rest // count, product * count
                 if product > MAX_ALTERNATIVES:
@@ -286,6 +290,12 @@ def add_others(
             if not insert_packet(new, system.head, system.queued, packets.channel, packet):
                 missing.length[0] = max(missing.length[0], len(row) + 1)
             hash = base + hash_item(system.head, packet) + use_fault(new, system, 0)
+            sender = packets.channel[packet] // n
+            crash = locals.fault[row[sender]]
+            if system.partial_sends and may_be_cut(packet, crash, steps, local_packets):
+                new[sender] = steps.next[crash + 1]  # the packet has left, so its step can no longer be cut short
+                mark_reached(locals.reached, new[sender])
+                hash += hash_item(sender, new[sender]) - hash_item(sender, row[sender])
             add_successor(successors, hash, number, (place + 1) * MAX_ALTERNATIVES)
         if faults_used(row, system, 1) < system.losses:
             new = start_without_packet(row, system.head + index, successors)
@@ -314,6 +324,8 @@ def expand_state(
     others_complete = True
     if not system.direct or system.has_internal:
         others_complete = look_up_others(row, system, locals, joints, missing)
+    if system.reports_recoveries and not report_recoveries(row, system, locals, known_steps, missing):
+        return False
     if not (complete and sends_complete and others_complete):
         return False
     first = successors.size[0]

@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import partial
 from itertools import islice
+from operator import call
 from threading import Event
 from typing import NamedTuple
 
@@ -31,8 +32,9 @@ from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import KernelRunner, StateSpace
 from ..explicit.tables import Array, reserve, reserve_hashed, reserve_large
 from . import symmetry, violations
+from .channel_order import offer_in_order
 from .index import index_events, index_locals, index_packets, list_senders
-from .pairing import drop_blocked, pair_late, pair_locals, pair_packets
+from .pairing import count_unknown_ahead, pair_late, pair_locals, pair_packets
 from .symmetry import EVERY_ORBIT, MAX_FULL_CHECK_PAIRS, checksum_receipts, checksum_sends, hash_events, new_symmetry
 from .tables import CHECK_ONLY, DROPPED, iter_pair_batches, new_index, new_pair_buffer
 from .violations import any_unjustified_wait, record_initial, record_internals, record_receives, record_sends
@@ -211,6 +213,9 @@ class Closure:
         steps of the earliest batch. With more than two processors, a second thread runs that kernel while this one
         serves the workers.
         """
+        if self._follows_channel_order():
+            build_sends(call)
+            return all(map(self._receive_in_order, self._iter_batches(new)))
         space, begun = self.space, deque[tuple[Array, CallBatch]]()
         ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD  # a built batch may switch to sampling, or drop states
         has_thread = ahead > 1 and self.watch.limits.worker_count > 2
@@ -255,7 +260,6 @@ class Closure:
         """Build the receive steps of these (local state, packet) pairs, and record their violations."""
         space = self.space
         first_new, first_step = int(space.locals.size[0]), int(space.steps.size[0])
-        pairs = self._filter_by_channel(pairs)
         results = space.build_receipts(pairs, run_kernel)
         self._grow_index()
         if self.monitor.active:
@@ -273,14 +277,31 @@ class Closure:
             self.has_unjustified_wait = True
         space.steps.size[0] = first_step  # no pair is met twice, so the next batch may overwrite these steps
 
-    def _filter_by_channel(self, pairs: Array) -> Array:
-        """Return the pairs that the channels allow. FIFO needs full pasts to know the packets ahead."""
-        space, channel = self.space, self.space.system.channel
-        if channel == UNORDERED or (channel == FIFO and space.sends.level[0] != FULL):
-            return pairs
-        count = drop_blocked(self.index, space.kernel_tables, space.receive_cache, pairs)
-        self.has_blocked |= count < len(pairs)
-        return pairs[:count]
+    def _follows_channel_order(self) -> bool:
+        """Return whether channels restrict the pairs. FIFO needs full pasts to know the packets ahead."""
+        channel = self.space.system.channel
+        return bool(channel != UNORDERED and (channel != FIFO or self.space.sends.level[0] == FULL))
+
+    def _receive_in_order(self, pairs: Array) -> bool:
+        """Compute the receipts of those pairs that the ordered channels offer; return False if stopped."""
+        space = self.space
+        is_offered = offer_in_order(
+            pairs, self._count_unknown_ahead, lambda offered: space.call_receives(offered, self.watch.is_interrupted)
+        )
+        if is_offered is None:
+            return False
+        blocked = pairs[~is_offered]
+        self.has_blocked |= len(blocked) > 0
+        if space.system.checks_queued:
+            waits = space.speculative.find_needless_delays(blocked)
+            record_receives(space.kernel_tables, self.index.locals, self.violations, 0, blocked, waits)
+        self._build_receipts(pairs[is_offered], call)
+        return not self._must_stop()
+
+    def _count_unknown_ahead(self, pairs: Array) -> Array:
+        space, counts = self.space, np.zeros(len(pairs), np.int64)
+        count_unknown_ahead(self.index, space.kernel_tables, space.receive_cache, pairs, counts)
+        return counts
 
     def _switch_to_sampling(self) -> None:
         """From now on, check symmetry on a sample of the orbits only."""

@@ -7,11 +7,13 @@ determine the length of its run, `shorten_counterexamples` then looks for a shor
 
 A model call leaves a coverage *mark* when a labelled statement runs, changes a variable or waits. Random runs confirm
 marks first. For each remaining mark, `confirm_labels` picks a call that left it, and explores that call's script.
+A `TransmissionClosure` keeps no such calls, so the first global states are searched instead.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import closing
 from dataclasses import dataclass, replace
 from itertools import product
 from random import Random
@@ -43,6 +45,10 @@ MAX_SCRIPTS = 24
 """The most scripts to explore for one property bit, or for the marks that random runs missed."""
 MAX_RANDOM_RUNS = 40
 """The most random runs to take for confirming marks."""
+MAX_RUN_STEPS = 300
+"""A random run ends after this many steps, since a model may be able to idle for ever."""
+MAX_MARK_STATES = 500_000
+"""Without scripts, marks are sought among this many global states, which takes a few seconds."""
 MAX_EXAMPLES = 3
 """Examples tried for each model call: at most this many local states, and as many packets."""
 MAX_SHORTENING_STATES = 50_000
@@ -184,7 +190,7 @@ def _script_to_scenario(script: SendScript, whole: Scenario | None) -> Scenario 
     return Scenario("confirmation", "", len(script), messages)
 
 
-def confirm_labels(closure: Closure, watch: LimitMonitor) -> tuple[tuple[LabelCount, ...], list[str]]:
+def confirm_labels(closure: AnyClosure, watch: LimitMonitor) -> tuple[tuple[LabelCount, ...], list[str]]:
     """Return the closure's label counts without unconfirmed marks, and the labels that had such marks."""
     calls = closure.space.calls
     closure_marks = dict(calls.marks)
@@ -193,8 +199,11 @@ def confirm_labels(closure: Closure, watch: LimitMonitor) -> tuple[tuple[LabelCo
         for number in range(MAX_RANDOM_RUNS):
             if apparent_marks <= mark_indices(calls.marks) or watch.is_interrupted():
                 break
-            take_random_run(calls, Random(number))
-        _explore_marking_scripts(closure, apparent_marks, watch)
+            take_random_run(calls, Random(number), closure.space.scenario)
+        if isinstance(closure, Closure):
+            _explore_marking_scripts(closure, apparent_marks, watch)
+        else:
+            _search_marks(closure.space, apparent_marks, watch)
         real = mark_indices(calls.marks)
     confirmed: dict[bytes, int] = {}
     for marks, count in closure_marks.items():
@@ -209,11 +218,23 @@ def mark_indices(records: Iterable[bytes]) -> set[int]:
     return {place for marks in records for place, mark in enumerate(marks) if mark}
 
 
-def take_random_run(calls: ModelCalls, rng: Random) -> None:
-    """Execute one run, drawing each step uniformly from the enabled ones."""
-    run = Run(calls, calls.bounds)
-    while events := run.enabled():
+def take_random_run(calls: ModelCalls, rng: Random, scenario: Scenario | None = None) -> None:
+    """Execute one run of at most `MAX_RUN_STEPS` steps, drawing each step uniformly from the enabled ones."""
+    run = Run(calls, calls.bounds, scenario)
+    for _ in range(MAX_RUN_STEPS):
+        if not (events := run.enabled()):
+            return
         run.take(rng.choice(events))
+
+
+def _search_marks(space: StateSpace, marks: set[int], watch: LimitMonitor) -> None:
+    """Search global states until their calls have left all these marks, or `MAX_MARK_STATES` are visited."""
+    calls = space.calls
+    search = BreadthFirstSearch.over(StateSpace(calls, space.bounds, space.scenario, judge_facts=False), watch)
+    with closing(search.levels()) as levels:
+        for _ in levels:
+            if marks <= mark_indices(calls.marks) or search.states > MAX_MARK_STATES:
+                return
 
 
 def _explore_marking_scripts(closure: Closure, marks: set[int], watch: LimitMonitor) -> None:

@@ -21,7 +21,6 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
 from precede.checker.core.result import Counterexample, Detail, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
-from precede.checker.core.vacuity import downgrade_vacuous
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
@@ -30,7 +29,7 @@ from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from ..explicit.abstraction_levels import FULL
 from ..explicit.decoding import Decoder
 from ..explicit.enabled_actions import FIFO
-from ..explicit.event_counts import count_events, may_have_refused_send
+from ..explicit.event_counts import may_have_refused_send, weigh_evidence
 from ..explicit.explore import NO_FACTS_RESULT
 from ..explicit.local_checks import NEEDLESS_DELAY
 from ..explicit.property_monitors import MINIMALITY_PARTS, Properties, PropertyMonitor, assign_bits
@@ -52,8 +51,8 @@ INEXACT_NOTE = (
     "states and packets may be in no run, so that counts may be too large"
 )
 DUPLICATES_NOTE = (
-    "a duplicate was allowed to arrive at any time after its original: every run is covered, but counts, also those of "
-    "labelled steps, may include what no run has"
+    "a duplicate was allowed to arrive at any time after its original: every run is covered, but counts may include "
+    "what no run has"
 )
 SAMPLED_SYMMETRY_NOTE = (
     "symmetry is tested, not proved: among states that know all sends, one orbit in {:,} was compared under renaming"
@@ -158,6 +157,12 @@ class HistoriesCheck:
         delays = self._violated_bits(NEEDLESS_DELAY) and NEEDLESS_DELAY not in self.confirmed
         return level == FULL or (all_real and not (delays and "Delivery" in self.bits)) or not self.closure.complete
 
+    @property
+    def makes_only_real_calls(self) -> bool:
+        """Whether some run makes each call. Steps are also computed that a scenario or a bound on crashes rules out."""
+        has_crashes = self.closure.space.bounds.crashes > 0
+        return self.is_exact and self.scenario is None and not has_crashes
+
     def _confirm(self) -> None:
         """Look for real runs with the violations found; only for a few seconds if the closure was stopped."""
         watch = self.watch if self.watch.reason is None else LimitMonitor(Limits(seconds=CONFIRMATION_SECONDS), None)
@@ -213,7 +218,7 @@ class HistoriesCheck:
     def label_counts(self) -> tuple[tuple[LabelCount, ...] | None, tuple[str, ...]]:
         """Return the label counts of the latest closure, with notes if real runs do not confirm all of them."""
         labels = self.calls.labels()
-        if not labels or not isinstance(self.closure, Closure) or not self.closure.complete or self.is_exact:
+        if not labels or not self.closure.complete or self.is_exact:
             return labels, ()
         try:
             labels, unconfirmed = confirmation.confirm_labels(self.closure, self.watch)
@@ -317,14 +322,13 @@ def explore_histories(
             if check.try_level(chosen):
                 break
         if check.failure is not None:
-            raise check.failure if check.is_exact else UnconfirmedCallError(check.failure)
+            raise check.failure if check.makes_only_real_calls else UnconfirmedCallError(check.failure)
         is_shortest = check.shorten(shorter_within)
         labels, label_notes = check.label_counts()
         results = tuple(check.build_result(item) if item in checked else NO_FACTS_RESULT for item in properties)
         watch.finished = True
         space = check.closure.space
-        event_counts = count_events(space, check.closure.retained)
-        results = downgrade_vacuous(results, properties, event_counts, calls.model)
+        results, event_counts = weigh_evidence(results, properties, check.closure.monitor, check.closure.retained)
         complete = check.closure.complete and all(result.verdict != "incomplete" or result.empty for result in results)
         return Result(
             engine="histories",

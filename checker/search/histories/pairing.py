@@ -8,7 +8,7 @@ indexed no later than the local state. With light pasts, or several states for o
 *late* packet). If the receiver does not know of the message, its frontier must be able to coexist with the sender's
 frontier just before the send.
 
-On FIFO channels, `drop_blocked` then removes pairs with a packet *ahead*: an earlier, undelivered one of the same
+On FIFO channels, `count_unknown_ahead` finds the pairs with a packet *ahead*: an earlier, undelivered one of the same
 channel. The packet's past lists the sends, and the receiver's past the deliveries, so this needs no global state.
 """
 
@@ -16,7 +16,7 @@ channel. The packet's past lists the sends, and the receiver's past the deliveri
 
 from __future__ import annotations
 
-from precede.checker.support.native.arrays import Int32s
+from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.abstraction_levels import FULL
 from ..explicit.causal_pasts import has_bit, is_delivered
@@ -28,6 +28,7 @@ from ..explicit.tables import (
     find_slot,
     pair_key,
 )
+from .channel_order import BLOCKED
 from .compatibility import is_known_to
 from .index import find_frontier
 from .symmetry import Symmetry, is_pruned
@@ -204,44 +205,34 @@ def pair_packets(
 
 
 @inlined
-def is_accepted(answered: IntMap, model: int, copy: int) -> bool:
-    """Return whether a cached model call shows that this model state accepts this copy."""
-    place = find_slot(answered.keys, pair_key(model, copy))
-    return answered.keys[place] != 0 and answered.values[place] >= 0
+def count_unknown_copies(index: Index, space: SpaceTables, answered: IntMap, local: int, packet: int) -> int:
+    """Return how many packets ahead of this one the model was not asked about; see `channel_order`.
 
-
-@inlined
-def is_blocked(index: Index, space: SpaceTables, answered: IntMap, local: int, packet: int) -> bool:
-    """Return whether a packet ahead must be received first: any under FIFO_DELIVERY, else an accepted one."""
+    Returns BLOCKED if one must be received first: any under FIFO_DELIVERY, else one that the model accepts.
+    """
     locals, packets = space.locals, space.packets
     past, to = locals.past[local], packets.to[packet]
+    unknown = 0
     event = index.events.previous[packets.event[packet]]
     while event > 0:
         if is_awaited(space, past, event):
             if space.system.channel == FIFO_DELIVERY:
-                return True
+                return BLOCKED
             ahead = index.events.packets[event]
             while ahead > 0:
-                if packets.to[ahead] == to and is_accepted(answered, locals.model[local], packets.copy[ahead]):
-                    return True
+                if packets.to[ahead] == to:
+                    place = find_slot(answered.keys, pair_key(locals.model[local], packets.copy[ahead]))
+                    if answered.keys[place] == 0:
+                        unknown += 1
+                    elif answered.values[place] >= 0:
+                        return BLOCKED
                 ahead = index.packets.rest_event[ahead]
         event = index.events.previous[event]
-    return False
+    return unknown
 
 
 @kernel
-def drop_blocked(index: Index, space: SpaceTables, answered: IntMap, pairs: Int32s) -> int:
-    """Remove the pairs whose receipt the model accepts and the channel forbids; return how many pairs are left.
-
-    `answered` is the cache of the model's receipts.
-
-    A pair in which the model makes the packet wait stays, because NoNeedlessDelay concerns all packets in transit.
-    """
-    kept = 0
+def count_unknown_ahead(index: Index, space: SpaceTables, answered: IntMap, pairs: Int32s, counts: Int64s) -> None:
+    """Write `count_unknown_copies` of each pair into `counts`. `answered` is the cache of the model's receipts."""
     for place in range(len(pairs)):
-        local, packet = pairs[place, 0], pairs[place, 1]
-        blocked = is_blocked(index, space, answered, local, packet)
-        if not (blocked and is_accepted(answered, space.locals.model[local], space.packets.copy[packet])):
-            pairs[kept, 0], pairs[kept, 1] = local, packet
-            kept += 1
-    return kept
+        counts[place] = count_unknown_copies(index, space, answered, pairs[place, 0], pairs[place, 1])

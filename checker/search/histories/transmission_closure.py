@@ -19,15 +19,18 @@ import numpy as np
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.support.stop_reason import Stopped, StopReason
 from ..explicit.enabled_actions import MissingSteps
+from ..explicit.local_checks import NEEDLESS_DELAY
+from ..explicit.local_steps import WAITS_NEEDLESSLY
 from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import StateSpace
 from ..explicit.tables import Array, reserve, reserve_hashed
+from .channel_order import offer_in_order
 from .tables import iter_pair_batches, new_pair_buffer
-from .transmission_faults import drop_excess_faults, take_crashes, take_receipts
+from .transmission_faults import count_unknown_parcels, drop_excess_faults, take_crashes, take_receipts
 from .transmission_pairing import index_nodes, index_parcels, index_transmissions, pair_nodes, pair_parcels
-from .transmission_steps import intern_knowledge, intern_node, take_internals, take_sends
+from .transmission_steps import count_sends, intern_knowledge, intern_node, take_internals, take_sends
 from .transmission_tables import new_transmission_tables
-from .violations import new_violation_log, record_initial
+from .violations import new_violation_log, record_initial, record_violation
 
 BATCH_SIZE = 1 << 14
 """The number of (node, parcel) pairs in one batch."""
@@ -155,14 +158,41 @@ class TransmissionClosure:
         space, net = self.space, self.net
         if net.most_faults:
             pairs = pairs[: drop_excess_faults(net, pairs)]
-        local_pairs = np.stack([net.nodes.state[pairs[:, 0]], net.parcels.packet[pairs[:, 1]]], axis=1)
-        none = np.zeros(0, np.int32)
-        if not self._compute_local_steps(local_pairs, none, none) or self._must_stop():
+        if space.system.queued:
+            is_offered = offer_in_order(pairs, self._count_unknown_ahead, self._compute_receipts)
+            if is_offered is None:
+                return False
+            if space.system.checks_queued:
+                self._record_needless_delays(pairs[~is_offered])
+            pairs = pairs[is_offered]
+        elif not self._compute_receipts(pairs):
+            return False
+        if self._must_stop():
             return False
         self.pairs += len(pairs)
         self._reserve(len(pairs))
         take_receipts(self.net, space.kernel_tables, self.violations, pairs)
         return True
+
+    def _to_local_pairs(self, pairs: Array) -> Array:
+        """Return the (local state, packet) pair of each (node, parcel) pair."""
+        return np.stack([self.net.nodes.state[pairs[:, 0]], self.net.parcels.packet[pairs[:, 1]]], axis=1)
+
+    def _compute_receipts(self, pairs: Array) -> bool:
+        none = np.zeros(0, np.int32)
+        return self._compute_local_steps(self._to_local_pairs(pairs), none, none)
+
+    def _count_unknown_ahead(self, pairs: Array) -> Array:
+        counts = np.zeros(len(pairs), np.int64)
+        count_unknown_parcels(self.net, pairs, self.space.known_steps, counts)
+        return counts
+
+    def _record_needless_delays(self, blocked: Array) -> None:
+        """Check NoNeedlessDelay on (node, parcel) pairs whose parcel its queue holds back."""
+        answers = self.space.speculative.find_needless_delays(self._to_local_pairs(blocked))
+        for node, parcel in blocked[answers == WAITS_NEEDLESSLY].tolist():
+            cost = count_sends(self.net, int(self.net.nodes.knowledge[node]), parcel)
+            record_violation(self.violations, NEEDLESS_DELAY, cost, node, parcel, -1)
 
     def _reserve(self, steps: int) -> None:
         """Reserve capacity for the results of `steps` steps with all their alternatives."""

@@ -12,7 +12,7 @@ transmission records the faults of its process so far, so the faults in a past c
 
 from __future__ import annotations
 
-from precede.checker.support.native.arrays import Int32s
+from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.enabled_actions import FIFO_DELIVERY, UNORDERED
 from ..explicit.local_steps import WAITS
@@ -23,6 +23,7 @@ from ..explicit.tables import (
     find_slot,
     pair_key,
 )
+from .channel_order import BLOCKED
 from .transmission_steps import copy_knowledge, has_received, insert_received, intern_knowledge, newest_known, take_step
 from .transmission_tables import COUNT_BITS, CRASH, DUPLICATE, LOSS, RESTART, TransmissionTables
 from .violations import ViolationLog
@@ -97,6 +98,31 @@ def add_fault(net: TransmissionTables, known: int, fault: int, lost: int) -> int
     if lost > 0:
         net.knowledge.received[new] = insert_received(net.received, net.knowledge.received[known], lost)
     return intern_knowledge(net.knowledge)
+
+
+@kernel
+def count_unknown_parcels(net: TransmissionTables, pairs: Int32s, known_steps: IntMap, counts: Int64s) -> None:
+    """Write into `counts` how many parcels ahead of each (node, parcel) pair have no computed receipt yet.
+
+    The count is BLOCKED if more of them must be received first than may be lost; see `channel_order`.
+    """
+    for index in range(len(pairs)):
+        node, parcel = pairs[index, 0], pairs[index, 1]
+        known = net.nodes.knowledge[node]
+        counts[index] = 0
+        if has_received(net.received, net.knowledge.received[known], parcel):  # a duplicate has no fixed position
+            continue
+        faults = count_faults(net, known, parcel)
+        ahead = newest_unreceived(net, known, net.parcels.transmission[parcel], parcel)
+        while ahead > 0 and counts[index] != BLOCKED:
+            place = find_slot(known_steps.keys, pair_key(net.nodes.state[node], net.parcels.packet[ahead]))
+            if net.channel == FIFO_DELIVERY or (known_steps.keys[place] != 0 and known_steps.values[place] >= 0):
+                faults += LOSS
+                if not faults_allowed(faults, net.most_faults):
+                    counts[index] = BLOCKED
+            elif known_steps.keys[place] == 0:
+                counts[index] += 1
+            ahead = newest_unreceived(net, known, net.parcels.transmission[ahead], ahead)
 
 
 @kernel

@@ -13,6 +13,7 @@ from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.result import Counterexample, PropertyResult, Result
 from precede.checker.core.trace import Trace, Violation
+from precede.checker.core.vacuity import Evidence, apply_evidence
 from precede.checker.programs import ProgramError
 from precede.checker.programs.control import CLOCK, CONTROLLED, INCOMPLETE, NOTE, WARNING
 from precede.checker.programs.failures import NONDETERMINISM_ADVICE, RESET_ADVICE
@@ -26,6 +27,7 @@ from precede.checker.support.errors import ModelError
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress, join_with_and
 from precede.checker.support.stop_reason import OUT_OF_MEMORY, Stopped
+from precede.checker.support.verdicts import Verdict
 from ..series import OnProgress, SearchSeries
 from .findings import Finding, Findings
 from .sync import SyncSearch
@@ -99,7 +101,7 @@ def check_replicas(
     unsure = sorted(remark.removeprefix(INCOMPLETE) for remark in replicas.remarks if remark.startswith(INCOMPLETE))
     if stopped is None and unsure:
         stopped = Stopped(unsure[0].partition(";")[0])
-    verdicts = [_judge(name, runs.get(name), findings, stopped) for name in (*problem.properties, NO_FAILURE)]
+    verdicts = [_judge(problem, name, runs.get(name), findings, stopped) for name in (*problem.properties, NO_FAILURE)]
     is_sync = problem.interface.sync
     result = ReplicaResult(
         engine="replicas", search="bfs", model=replicas.source.model, readings={}, bounds=problem.bounds,
@@ -126,25 +128,36 @@ def build_replica_series(problem: ReplicaProblem, limits: Limits) -> SearchSerie
     return series
 
 
-def _judge(name: str, trace: Trace | None, findings: Findings, stopped: str | None) -> PropertyResult:
+def _judge(
+    problem: ReplicaProblem, name: str, trace: Trace | None, findings: Findings, stopped: str | None
+) -> PropertyResult:
+    result = PropertyResult(name, Verdict.HOLDS if stopped is None else Verdict.INCOMPLETE)
     if trace is not None and (violation := trace.violation) is not None:
-        return PropertyResult(
-            name, "violated", Counterexample(trace.schedule, violation.explanation, violation.process)
-        )
-    verdict = PropertyResult(name, "holds" if stopped is None else "incomplete")
-    vacuous = ""
+        witness = Counterexample(trace.schedule, violation.explanation, violation.process)
+        result = PropertyResult(name, Verdict.VIOLATED, witness)
+    return apply_evidence(result, _find_evidence(problem, name, findings))
+
+
+def _find_evidence(problem: ReplicaProblem, name: str, findings: Findings) -> Evidence:
+    """Count the instances of a property: answered histories, comparisons of views, or distinct calls of an invariant.
+
+    None of them counts if the operations have left nothing to check.
+    """
     if not findings.operations:
-        vacuous = "no operation was ever possible"
-    elif not findings.has_changed_view and name != NO_FAILURE:
-        vacuous = "no operation ever changed a view, so there was nothing to check"
-    elif findings.unsent and name == CONVERGENCE:
-        vacuous = (
-            f"{join_with_and(sorted(findings.unsent))} changed a view but sent nothing, so no views were compared "
-            'after it: return the update, or list the operation that sends it in "snapshots" or "batches"'
-        )
-    elif not findings.comparisons and name == CONVERGENCE:
-        vacuous = "no two replicas ever had the same updates, so no views were compared"
-    return replace(verdict, verdict="incomplete", note=vacuous, empty=True) if vacuous and stopped is None else verdict
+        return Evidence(0, "no operation was ever possible", "offer one that the initial state allows")
+    if name == NO_FAILURE:
+        return Evidence(problem.replicas.answered)
+    if not findings.has_changed_view:
+        return Evidence(0, "no operation ever changed a view", "let the view show what the operations change")
+    if name != CONVERGENCE:
+        invariant = next(one for one in problem.invariants if one.name == name)
+        return Evidence(invariant.evaluated, "no run has a step or a view for it", "allow more operations with --sends")
+    if findings.unsent:
+        operations = join_with_and(sorted(findings.unsent))
+        reason = f"{operations} changed a view but sent nothing, so no views were compared after it"
+        return Evidence(0, reason, 'return the update, or list the operation that sends it in "snapshots" or "batches"')
+    reason = "no two replicas ever had the same updates, so no views were compared"
+    return Evidence(findings.comparisons, reason, "let every update reach another replica")
 
 
 def _list_notes(problem: ReplicaProblem, findings: Findings, is_complete: bool) -> Iterator[str]:

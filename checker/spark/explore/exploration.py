@@ -23,9 +23,8 @@ from precede.checker.core.properties import FAULT_PROPERTIES, UserProperty, prop
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.trace.values import encode
-from precede.checker.core.vacuity import downgrade_vacuous
 from precede.checker.search.explicit.decoding import Decoder
-from precede.checker.search.explicit.event_counts import count_events, may_have_refused_send
+from precede.checker.search.explicit.event_counts import may_have_refused_send, weigh_evidence
 from precede.checker.search.explicit.explore import (
     MINIMALITY_NEEDS_FACTS,
     build_delivery_lasso_result,
@@ -151,6 +150,7 @@ def explore_on_spark(
                 raise ModelError(f"{calls.loaded.name}: a call does not return") from None
             lasso, is_skipped = None, False
             watch.finished = True
+            run.raise_failure()
             if run.complete and "Delivery" in bits and bits["Delivery"] not in run.violations and not space.graded:
                 is_skipped = run.states > MAX_CYCLE_SEARCH_STATES
                 lasso = None if is_skipped else find_undelivered_lasso(run)
@@ -171,7 +171,8 @@ def explore_on_spark(
     if is_skipped:
         undecided = PropertyResult("Delivery", "incomplete", note=CYCLES_SKIPPED_NOTE)
         results = [undecided if p.name == "Delivery" else p for p in results]
-    coverage = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
+    is_reached = space.locals.reached[: int(space.locals.size[0])] != 0
+    verdicts, coverage = weigh_evidence(results, properties, run.monitor, is_reached)
     stopped = None if run.complete else watch.reason or "every requested property is decided"
     return Result(
         engine="spark",
@@ -180,7 +181,7 @@ def explore_on_spark(
         bounds=bounds,
         complete=run.complete,
         stopped=stopped,
-        properties=downgrade_vacuous(results, properties, coverage, calls.model),
+        properties=verdicts,
         distinct_states=run.states,
         transitions=run.transitions,
         depth=run.depth,

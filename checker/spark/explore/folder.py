@@ -186,7 +186,7 @@ def read_level_records(path: StoragePath) -> list[LevelRecord]:
             )  # fmt: skip
         except (KeyError, TypeError, ValueError, AttributeError):
             raise EnvironmentProblem(f"{file}: damaged; explore into a new folder") from None
-        if record.level != len(records) or record.states < 0 or not all(0 <= bit < 31 for bit in violations):
+        if record.level != len(records) or record.states < 0 or not all(0 <= bit < 32 for bit in violations):
             raise EnvironmentProblem(f"{file}: damaged; explore into a new folder")
         records.append(record)
     return records

@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from precede.checker.search.explicit.enabled_actions import MissingSteps
+from precede.checker.search.explicit.enabled_actions import QUERY, MissingSteps
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.tables import Array
 from precede.checker.support.errors import EnvironmentProblem
@@ -103,7 +103,8 @@ def check_batch(batch: JournalBatch, space: StateSpace, where: str) -> None:
     owner = space.pasts.owner[space.locals.past[:locals_]]
     pairs, joints = batch["pairs"], batch["joints"]
     local_ids = np.concatenate([pairs[:, 0], batch["locals"], batch["others"], joints.reshape(-1)])
-    packet_ids = pairs[:, 1]
+    pairs = pairs[pairs[:, 1] != QUERY]  # this query is about no packet
+    packet_ids = np.where(pairs[:, 1] > QUERY, pairs[:, 1] - QUERY, pairs[:, 1])
     is_valid = bool(
         ((local_ids >= 0) & (local_ids < locals_)).all()
         and ((packet_ids > 0) & (packet_ids < packets)).all()
@@ -126,7 +127,7 @@ def to_missing_steps(batch: JournalBatch, processes: int) -> MissingSteps:
 
     def with_count(name: str, *shape: int) -> tuple[Array, Array]:
         found = batch.get(name, np.zeros((0, *shape), np.int32))
-        return np.ascontiguousarray(found, np.int32), np.array([len(found)], np.int64)
+        return np.array(found, np.int32, order="C"), np.array([len(found)], np.int64)
 
     return MissingSteps(
         *with_count("pairs", 2), *with_count("locals"), *with_count("others"), *with_count("joints", processes),

@@ -24,6 +24,7 @@ from precede.checker.search.explicit.causal_pasts import past_of_deliveries
 from precede.checker.search.explicit.local_checks import NEEDLESS_DELAY
 from precede.checker.search.explicit.local_steps import WAITS_NEEDLESSLY
 from precede.checker.search.explicit.protocol_tables import OPTIONAL
+from precede.checker.search.explicit.speculative_calls import without_queries
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.tables import CRASHED_ID, Array
 from precede.checker.support.native.kernels import kernel
@@ -126,7 +127,7 @@ class LocalTableWriter:
         """Return the columns of the table `steps`, for the receipts, sends, internal steps and faults in `journal`."""
         space = self.space
         parts: list[pa.Table] = []
-        pairs = journal.concatenate("pairs", 2)
+        pairs = without_queries(journal.concatenate("pairs", 2))
         if len(pairs):
             first = np.zeros(len(pairs), np.int32)
             look_up_steps(space.known_steps.keys, space.known_steps.values, pairs, first)

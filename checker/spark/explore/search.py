@@ -22,6 +22,7 @@ import pyarrow as pa
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.result import Schedule
 from precede.checker.search.explicit.decoding import Decoder
+from precede.checker.search.explicit.local_checks import FAILURE
 from precede.checker.search.explicit.property_monitors import PropertyMonitor
 from precede.checker.search.explicit.search import Search, ViolationSite
 from precede.checker.search.explicit.state_space import StateSpace
@@ -146,6 +147,17 @@ class SparkSearch(Search):
             if self._should_stop() or not self._expand_level():
                 return
             self.report_progress(0, 0)
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether every requested property is violated, or a step has failed."""
+        return FAILURE in self.violations or super().is_decided
+
+    def raise_failure(self) -> None:
+        """If a committed level has a step in which the model or a property fails, raise that error with its run."""
+        if FAILURE in self.violations:
+            self.find_paths()
+            self.record_violation(FAILURE, self.violations[FAILURE])
 
     def report_progress(self, done: int, tasks: int) -> None:
         """Report the progress of the search, and how many tasks of the running job are done."""

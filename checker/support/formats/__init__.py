@@ -104,6 +104,8 @@ RESULT = Format(
         "properties.*.counts": "how often each kind of case occurred; null unless all were counted",
         "properties.*.explanation": "what is wrong at the end of the counterexample, or null",
         "properties.*.note": "a remark, or null",
+        "properties.*.evaluated": "instances on which it was evaluated, such as packets; null if not counted",
+        "properties.*.skipped": "signals to which a property of packets could not be applied",
         "distinct_states": "global states",
         "transitions": "steps between them",
         "depth": "steps to the farthest state",

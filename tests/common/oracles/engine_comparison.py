@@ -35,13 +35,28 @@ from precede.checker.search.explicit.abstraction_levels import FULL
 from precede.checker.search.explicit.explore import ARRIVAL_UNKNOWN, explore
 from precede.checker.search.explicit.state_space import retry_with_forwarding
 from precede.checker.search.histories import explore_histories
-from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE
+from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE, UnconfirmedCallError
 from precede.checker.search.vacuity_checks import downgrade_unfinished_scenario
 from precede.checker.spark.explore.exploration import explore_on_spark
-from precede.checker.support.errors import ConfigurationError, UsageError
+from precede.checker.support.errors import ConfigurationError, ModelError, UsageError
 from precede.models import Packet
-from tests.common.fixtures.random_problems import draw_problem, draw_resending_problem, explore_problem, format_script
-from tests.common.oracles.reference_explorer import DOWN, ReferenceState, TooManyStates, all_sent, live_processes
+from tests.common.fixtures.random_problems import Problem as RandomProblem
+from tests.common.fixtures.random_problems import (
+    draw_faulty_problem,
+    draw_problem,
+    draw_resending_problem,
+    explore_problem,
+    format_script,
+)
+from tests.common.fixtures.strict_models import list_real_calls, make_strict
+from tests.common.oracles.reference_explorer import (
+    DOWN,
+    Notice,
+    ReferenceState,
+    TooManyStates,
+    all_sent,
+    live_processes,
+)
 from tests.common.oracles.reference_verdicts import Expected, Verdicts
 
 SEARCHES = {
@@ -67,7 +82,9 @@ def state_is_usual(model: Any, state: Any) -> bool:
 
 
 def packet_is_usual(model: Any, packet: Any) -> bool:
-    return not isinstance(packet, Packet) or model.draw("usual", packet.control.phase, len(packet.control.known)) > 6
+    if isinstance(packet, Packet):
+        return model.draw("usual", packet.control.phase, len(packet.control.known)) > 6
+    return isinstance(packet.control, Notice) or model.draw("usual signal", packet.sender, packet.to) > 10
 
 
 def states_are_usual(model: Any, states: Any) -> bool:
@@ -76,16 +93,51 @@ def states_are_usual(model: Any, states: Any) -> bool:
 
 @patch.object(random_walks, "MAX_WALK_LENGTH", MAX_WALK)
 @patch.object(walks, "MAX_STEPS", MAX_WALK)
-def compare_engines(seed: int, tally: Counter[str]) -> list[str]:
+def compare_engines(seed: int, tally: Counter[str], draw: Callable[[int], Any] = draw_problem) -> list[str]:
     """Return the disagreements on the problem of a seed, and count in `tally` what was compared and what was not."""
     with tempfile.TemporaryDirectory() as folder:
         try:
-            comparison = Comparison(seed, Path(folder), tally)
+            comparison = Comparison(seed, Path(folder), tally, draw)
         except (TooManyStates, ConfigurationError) as error:
             tally["skipped: too large" if isinstance(error, TooManyStates) else "skipped: impossible scenario"] += 1
             return []
         tally.update({"models": 1, "states": len(comparison.found.states)})
         return list(comparison.find_disagreements())
+
+
+def compare_faulty(seed: int, tally: Counter[str]) -> list[str]:
+    """Like `compare_engines`, with three or more kinds of fault."""
+    return compare_engines(seed, tally, draw_faulty_problem)
+
+
+def draw_strict_problem(seed: int) -> RandomProblem:
+    """Return a problem whose model raises on every call that no run makes. Raises TooManyStates."""
+    problem = (draw_faulty_problem if seed % 3 == 0 else draw_problem)(seed)
+    explorer, found = explore_problem(problem)
+    model = make_strict(problem.model, list_real_calls(explorer, found).keys())
+    return RandomProblem(model, explorer.bounds, explorer.script, problem.keep_orders)
+
+
+def compare_strict(seed: int, tally: Counter[str]) -> list[str]:
+    """Like `compare_engines`, on a model that raises on every call that no run makes."""
+    return compare_engines(seed, tally, draw_strict_problem)
+
+
+def compare_failing(seed: int, tally: Counter[str]) -> list[str]:
+    """Let a model raise on one call that some run makes. Return the engines that do not report it, with its run."""
+    with tempfile.TemporaryDirectory() as folder:
+        try:
+            comparison = Comparison(seed, Path(folder), tally)
+        except (TooManyStates, ConfigurationError):
+            tally["skipped"] += 1
+            return []
+        tally["models"] += 1
+        names = ("bfs", "dfs", "fingerprints", "histories", "auto")
+        return list(comparison.run_checks({name: partial(comparison.check_failure, name) for name in names}))
+
+
+def is_anything(state: Any) -> bool:
+    return True
 
 
 def compare_reduction(seed: int, tally: Counter[str]) -> list[str]:
@@ -200,6 +252,26 @@ class Comparison:
         assert sending.get("blocked") in (None, is_blocked), sending
         assert sending.get("reached") in (None, max(len(all_sent(state)) for state in self.found.states)), sending
 
+    def check_failure(self, name: str) -> None:
+        """Check that one of `SEARCHES` reports the exception of a call that a run makes, after a shortest run."""
+        depths = list_real_calls(self.explorer, self.found)
+        candidates = sorted(depths)
+        if self.explorer.script:  # a packet that an `arrive` line holds back is offered, but not received
+            candidates = [call for call in candidates if not call.startswith("receive")]
+        failing = Random(self.seed).choice(candidates)
+        loaded = load_model(make_strict(self.explorer.model, depths.keys() - {failing}))
+        properties = select_properties([is_anything], loaded.model)
+        try:
+            model_check(
+                Problem(ModelCalls(loaded, self.bounds), self.bounds, properties, self.scenario, SEARCHES[name])
+            )
+        except ModelError as error:
+            assert "raised NeverCalled" in str(error) and error.trace is not None, error
+            shortest = depths[failing] + 1 if failing.startswith("recover") else depths[failing]  # after the crash
+            assert name == "dfs" or len(error.trace.steps) == shortest, (failing, len(error.trace.steps), shortest)
+        else:
+            raise AssertionError(f"not reported: {failing}")
+
     def check_reduced(self) -> None:
         """Check the reduced search alone, and together with the full searches that complete it.
 
@@ -222,7 +294,11 @@ class Comparison:
 
     def check_closure(self) -> None:
         """With full pasts, histories find all process states and packets, and no others unless a note says so."""
-        result = retry_with_forwarding(explore_histories)(self.calls(), self.bounds, self.local, weight=FULL)
+        try:
+            result = retry_with_forwarding(explore_histories)(self.calls(), self.bounds, self.local, weight=FULL)
+        except UnconfirmedCallError as error:  # `model_check` then searches global states
+            assert "raised NeverCalled" in str(error)
+            return
         if result.stopped is not None:
             return
         self.check_result(result, tuple(map(property_name, self.local)))
@@ -254,7 +330,7 @@ class Comparison:
         """Check an engine's counts, verdicts and counterexamples. Properties in `may_be_undecided` may be
         "incomplete"."""
         # with the order of deliveries the engine splits states further: each message remembers its sender's order
-        calls = self.latest_calls  # an engine also tries receipts that the channel forbids, so it may track more
+        calls = self.latest_calls  # an engine also builds sends that a scenario rules out, so it may track more
         is_comparable = not self.explorer.initial.orders and calls.forwards == self.explorer.forwards
         if result.complete and result.engine != "histories" and not result.reduced and is_comparable:
             counts = result.distinct_states, result.transitions, result.local_states, result.packets
@@ -271,6 +347,7 @@ class Comparison:
             allowed += ("incomplete",) * (item.name in may_be_undecided)
             allowed += ("incomplete",) * (item.note == ARRIVAL_UNKNOWN and expected.verdict == "holds")
             assert item.verdict in allowed, (item.name, item.verdict, item.note, expected)
+            assert item.verdict == "incomplete" or item.evaluated, (item.name, item.verdict, "without an instance")
             if item.verdict == "violated":
                 self.check_length(item, expected, result.shortest)
                 self.check_replay(item)

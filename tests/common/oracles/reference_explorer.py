@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
-from itertools import pairwise
+from itertools import islice, pairwise
 from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
@@ -29,6 +29,10 @@ class TooManyStates(AssertionError):
 
 class UnknownMessage(AssertionError):
     """A process uses a message that the explorer does not know there."""
+
+
+class NeverCalled(AssertionError):
+    """A strict model (see `strict_models`) got a call that no run makes."""
 
 
 class Notice(NamedTuple):
@@ -153,6 +157,8 @@ class ReferenceExplorer:
         forwards: bool = False,
     ) -> None:  # fmt: skip
         self.model, self.bounds, self.script = model.for_losses(bounds.losses), bounds, script
+        self.unrecorded = self.model
+        """The model for the calls that no run makes. Those of `model` can be recorded."""
         self.hooks = getattr(model, "hooks", ())
         self.recovers = "recover" in self.hooks and bounds.restarts > 0
         self.forwards = forwards or (self.recovers and not model.direct)
@@ -219,7 +225,10 @@ class ReferenceExplorer:
                 continue
             if remaining[DUPLICATES]:
                 twice = self.add_packets(state.network, [transit])
-                yield ("duplicate", transit), DUPLICATES, state._replace(network=twice)
+                sender, locals_ = transit.packet.sender, state.locals
+                if transit in locals_[sender - 1].last:  # it has left, so a crash comes too late to cut its step short
+                    locals_ = replaced(locals_, sender, locals_[sender - 1]._replace(last=()))
+                yield ("duplicate", transit), DUPLICATES, state._replace(locals=locals_, network=twice)
             if remaining[LOSSES]:
                 copies = dict(state.network)[transit.channel].count(transit) if self.queued else 1
                 for rest in {self.without(state.network, transit, copy) for copy in range(copies)}:
@@ -228,7 +237,7 @@ class ReferenceExplorer:
             if local.state is not DOWN and remaining[CRASHES]:
                 down = Local(DOWN, local.past, before=local.before)
                 if self.recovers:
-                    survivor = typed_key(self.intern(self.model.recover(local.state)))
+                    survivor = self.find_survivor(local.state, may_restart=remaining[RESTARTS] > 0)
                     down = down._replace(stored=(local.stored | local.held) - local.past.sent, survivor=survivor)
                 told = [q for q in range(1, len(state.locals) + 1) if q != p and "peer_crashed" in self.hooks]
                 for network in self.cut_networks(state.network, local.last):
@@ -239,6 +248,15 @@ class ReferenceExplorer:
                 if self.recovers:
                     new = Local(self.values[local.survivor], local.past, stored=local.stored)
                 yield ("restart", p), RESTARTS, state._replace(locals=replaced(state.locals, p, new))
+
+    def find_survivor(self, state: State, may_restart: bool) -> Any:
+        """Return the key of the state in which a process recovers. Without a restart, no run calls `recover`."""
+        try:
+            return typed_key(self.intern((self.model if may_restart else self.unrecorded).recover(state)))
+        except NeverCalled:
+            if may_restart:
+                raise
+            return "no state"
 
     def cut_networks(self, network: Network, last: tuple[Transit, ...]) -> list[Network]:
         """Return the networks that a crash can leave: without any subset of the packets `last`, or in queues, without
@@ -425,7 +443,7 @@ class ReferenceExplorer:
         return [
             t
             for _, queue in state.network
-            for t in [t for t in queue[:visible_length] if self.receive_effects(state, t)][:1]
+            for t in islice((t for t in queue[:visible_length] if self.receive_effects(state, t)), 1)
         ]
 
     def in_transit(self, network: Network) -> list[Transit]:
@@ -471,10 +489,17 @@ class ReferenceExplorer:
             receiver = state.locals[p - 1]
             if sent and receiver.state is not DOWN:
                 waits = p in sent.message.dests and (sent.id, p) not in receiver.past.delivered
-                if waits and not self.receive(receiver, transit) and is_causally_ready(sent, receiver.past, p):
+                if waits and self.refuses(receiver, transit) and is_causally_ready(sent, receiver.past, p):
                     yield "NoNeedlessDelay"
             if sent:
                 yield from self.minimality_violations(transit)
+
+    def refuses(self, receiver: Local, transit: Transit) -> bool:
+        """Return whether a process would make a packet wait. If a queue holds it back, the model may raise instead."""
+        try:
+            return not self.receive(receiver, transit)
+        except (NeverCalled, UnknownMessage):
+            return False
 
     def _minimality_violations(self, item: Local | Transit) -> list[str]:
         """Return the minimality properties that a state or packet violates by missing or redundant facts."""

@@ -22,8 +22,21 @@ from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit import reduced_search
 from precede.checker.search.explicit.enabled_actions import SystemConfig
-from tests.common.fixtures.random_problems import draw_problem, draw_resending_problem
-from tests.common.oracles.engine_comparison import Comparison, compare_engines, compare_reduction
+from tests.common.fixtures.random_problems import (
+    FAULT_COMBINATIONS,
+    draw_faulty_problem,
+    draw_problem,
+    draw_resending_problem,
+)
+from tests.common.oracles.engine_comparison import (
+    Comparison,
+    compare_engines,
+    compare_failing,
+    compare_faulty,
+    compare_reduction,
+    compare_strict,
+    draw_strict_problem,
+)
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
 """Seeds that exposed bugs: a packet to a crashed process, rendezvous, a duplicate in a scenario, a self-send."""
@@ -52,6 +65,22 @@ def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
     )
     assert all(any(b.faults[kind] for b in bounds) for kind in range(4))
     assert len(set(map(type, models))) == 5 and any(script and script.arrivals for script in scripts)
+
+
+@pytest.mark.parametrize(
+    ("compare", "seed"),
+    [(compare_faulty, 6), (compare_strict, 5), (compare_failing, 2)],
+    ids=["four faults", "strict", "failing"],
+)
+def test_all_engines_agree_with_the_reference_on_faults_and_exceptions(compare: Any, seed: int) -> None:
+    tally: Counter[str] = Counter()
+    assert compare(seed, tally) == [] and tally["models"] == 1
+
+
+def test_faulty_problems_take_every_combination_of_three_or_more_faults() -> None:
+    bounds = [draw_faulty_problem(seed).bounds for seed in range(len(FAULT_COMBINATIONS))]
+    combinations = {tuple(map(bool, (*b.faults, b.partial_sends))) for b in bounds}
+    assert Counter(map(sum, combinations)) == {3: 6, 4: 4, 5: 1}
 
 
 def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -92,8 +121,14 @@ def test_the_reduction_agrees_with_the_reference_and_an_unsound_one_does_not(
 @pytest.mark.sweep
 @pytest.mark.parametrize(
     ("compare", "draw"),
-    [(compare_engines, draw_problem), (compare_reduction, draw_resending_problem)],
-    ids=["all", "reduced"],
+    [
+        (compare_engines, draw_problem),
+        (compare_reduction, draw_resending_problem),
+        (compare_faulty, draw_faulty_problem),
+        (compare_strict, draw_strict_problem),
+        (compare_failing, draw_problem),
+    ],
+    ids=["all", "reduced", "faulty", "strict", "failing"],
 )
 def test_all_engines_agree_on_many_random_models(compare: Any, draw: Any, capsys: pytest.CaptureFixture[str]) -> None:
     first = int(os.environ.get("PRECEDE_FUZZ_SEED", "0"))

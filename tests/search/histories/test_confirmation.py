@@ -226,8 +226,8 @@ def test_an_error_in_an_unreachable_call_is_not_blamed_on_the_model(
     two_ways: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     asked = ["check", f"{two_ways}:Sure", "--sends", "2", "--property", "Integrity"]
-    assert run([*asked, "--engine", "histories"]) == 75
-    assert "the other copy" in (said := capsys.readouterr().err) and "may not occur in any real run" in said
+    assert run([*asked, "--engine", "histories"]) == 0
+    assert "may not occur in any real run, so global states were searched instead" in capsys.readouterr().out
     assert run([*asked, "--engine", "states"]) == 0
     capsys.readouterr()
     assert run([*asked, "-v"]) == 0

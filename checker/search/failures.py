@@ -1,0 +1,121 @@
+"""Attaches to an exception of a model or of a property the run that leads to it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import NO_FAILURE_PROPERTY, UserProperty
+from precede.checker.core.result import (
+    Counterexample,
+    Event,
+    FaultEvent,
+    InternalEvent,
+    JointEvent,
+    ReceiveEvent,
+    Schedule,
+    SendEvent,
+)
+from precede.checker.core.scenario import Scenario
+from precede.checker.core.semantics import ImpossibleStep, Run
+from precede.checker.core.semantics.event_text import describe
+from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.support.errors import ModelError, PrecedeError, PropertyError
+
+if TYPE_CHECKING:
+    from rich.text import Text
+
+    from precede.checker.core.trace import Trace
+
+Failure = ModelError | PropertyError
+
+
+@dataclass(frozen=True)
+class FailingRun:
+    """The `report` of a ModelError or PropertyError: the run to it, and the error's exit code.
+
+    The `trace` ends before the step in which the model fails, or with the step after which a property does.
+    """
+
+    trace: Trace
+    exit_code: int
+
+    def lines(self) -> list[Text]:
+        """Return where the run fails, its diagram and its steps."""
+        from precede.checker.render.run_report import counterexample_lines
+
+        return counterexample_lines(self.trace)[1:]  # there is no verdict from which an empty line sets it apart
+
+
+def replay_failure(
+    calls: ModelCalls,
+    bounds: Bounds,
+    scenario: Scenario | None,
+    properties: Sequence[str | UserProperty],
+    schedule: Schedule,
+    stored: Failure | None,
+) -> Failure:
+    """Execute a run that a search has found to fail, and return its exception with a `FailingRun` as its `report`.
+
+    The run fails in its last step, or in one that its last state enables. `stored` is an exception that the search has
+    met. It is returned if the run raises none, as when the failure depends on chance.
+    """
+    monitor = Monitor(tuple(item for item in properties if isinstance(item, UserProperty) or item == "Minimality"))
+    taken = 0
+    failing: Event | None = None
+    error = stored or ModelError(f"{calls.loaded.name} failed in the search, but not when its run was repeated")
+    with calls.marks_apart():
+        try:
+            run = Run(calls, bounds, scenario)
+            monitor.wrong_at_start(run)
+            for event in schedule:
+                before, failing = dict(run.locals), event
+                step = run.take(event)
+                taken, failing = taken + 1, None
+                monitor.wrong_after(run, before, step)
+            for event in _list_next_attempts(run):
+                failing = event
+                with suppress(ImpossibleStep):
+                    run.branch().take(event)
+            failing = None
+        except (ModelError, PropertyError) as raised:
+            error = raised
+        _attach_run(error, calls, bounds, scenario, schedule[:taken], failing)
+    return error
+
+
+def _list_next_attempts(run: Run) -> Iterator[Event]:
+    """Yield an event for each call of the model that the next step may make. `Run.enabled` would make the calls."""
+    for transit in run.in_transit.values():
+        yield ReceiveEvent(transit.packet.to, transit.message, 0, transit.packet.sender, run.place_of(transit))
+    for process in run.processes:
+        yield from (SendEvent(process, dests) for dests in run.candidate_dests(process))
+        yield InternalEvent(process)
+    yield JointEvent()
+    yield from (FaultEvent("restart", process) for process in run.down)
+
+
+def _attach_run(
+    error: Failure,
+    calls: ModelCalls,
+    bounds: Bounds,
+    scenario: Scenario | None,
+    schedule: Schedule,
+    failing: Event | None,
+) -> None:
+    """Set the `report` of an error to the run `schedule`. `failing` is the next step, if the model fails in it."""
+    from precede.checker.core.trace import record_trace
+
+    culprit = "a property" if isinstance(error, PropertyError) else "the model"
+    where = "at the end of this run" if schedule else "in the initial state"
+    if failing is not None:
+        where = f"in step {len(schedule) + 1}: {describe(failing)}"
+    witness = Counterexample(schedule, f"{culprit} fails {where}")
+    with suppress(PrecedeError):  # the error stands, although its run cannot be recorded
+        name = NO_FAILURE_PROPERTY.name
+        trace = record_trace(calls, bounds, schedule, property=name, witness=witness, scenario=scenario)
+        error.report = FailingRun(trace, error.exit_code)

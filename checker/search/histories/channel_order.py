@@ -1,0 +1,37 @@
+"""Finds the pairs of a local state and a packet that an ordered channel allows, and calls the model only for those.
+
+A `fifo` channel offers a packet only if the model makes all packets *ahead* of it wait. So the receipts of those must
+be computed first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import numpy as np
+
+from ..explicit.tables import Array
+
+BLOCKED = -1
+"""In place of a count of packets ahead: one of them must be received first."""
+
+
+def offer_in_order(
+    pairs: Array, count_unknown_ahead: Callable[[Array], Array], compute: Callable[[Array], bool]
+) -> Array | None:
+    """Compute the receipts of the `pairs` that their channels offer, and return their mask; None if interrupted.
+
+    `count_unknown_ahead` gives for each pair BLOCKED, or the number of packets ahead whose receipt is not computed yet.
+    `compute` calls the model for some pairs, and returns False if it is interrupted.
+    """
+    is_offered, pending = np.zeros(len(pairs), np.bool_), np.arange(len(pairs))
+    while True:
+        unknown = count_unknown_ahead(pairs[pending])
+        pending, unknown = pending[unknown != BLOCKED], unknown[unknown != BLOCKED]
+        if not len(pending):
+            return is_offered
+        is_next = unknown == unknown.min()  # not always 0: a packet ahead may be a copy that only another run has
+        if not compute(pairs[pending[is_next]]):
+            return None
+        is_offered[pending[is_next]] = True
+        pending = pending[~is_next]
