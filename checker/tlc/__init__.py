@@ -7,7 +7,7 @@
 - Any specification: `spec_runner` leads from `workspace`, `pluscal`, `config_file` and `spec_setup` through
   `spec_tools` to `spec_errors` and `spec_result`.
 - Guarding its verdict: `spec_recheck` for a violation; `spec_evidence`, `property_parts` and `syntax_tree` for "holds".
-- Its counterexample: `tla_trace`, `changes`, `messages`, `trace_text`.
+- Its counterexample: `tla_trace`, `changes`, `trace_text`; `messages`, `message_channels`, `message_addresses`.
 - The runs that ship with the specifications: `manifest`, `manifest_runs`.
 """
 

@@ -63,9 +63,11 @@ def _compare(path: str, old: Value, new: Value) -> Iterator[Change]:
 
 
 def _are_alike(old: Value, new: Value) -> bool:
-    """Return whether two functions are worth comparing entry by entry: one is empty, or they share an argument."""
-    keys = [{key for key, _ in list_pairs(value)} for value in (old, new)]
-    return not all(keys) or bool(keys[0] & keys[1]) or not any(map(is_record, (old, new)))
+    """Return whether two functions are worth comparing entry by entry. Records without a common field are not."""
+    if not is_record(old) and not is_record(new):
+        return True
+    old_keys, new_keys = ({key for key, _ in list_pairs(value)} for value in (old, new))
+    return not old_keys or not new_keys or not old_keys.isdisjoint(new_keys)
 
 
 def _compare_sequences(path: str, old: tuple[Value, ...], new: tuple[Value, ...]) -> Iterator[Change]:

@@ -17,6 +17,7 @@ from precede.checker.core.result import Result
 from precede.checker.render.report import explain_incomplete
 from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.verdicts import Verdict
 from .mapping import TlaState, map_state
 from .result import TlcResult
 from .values import Function, Process, TlaParseError, Value, format_value, function, parse_state
@@ -69,9 +70,9 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
     Counts are compared if both explored the whole bound: TLC ends at the first violation, precede when every property
     is decided. With symmetry only the depth is. Counterexample lengths are compared if TLC guarantees a shortest one.
     """
-    rows = [_build_row("verdict", result.verdict, tlc.verdict, "incomplete" not in (result.verdict, tlc.verdict))]
-    if "violated" in (result.verdict, tlc.verdict):
-        both_violated = result.verdict == tlc.verdict == "violated"
+    rows = [_build_row("verdict", result.verdict, tlc.verdict, Verdict.INCOMPLETE not in (result.verdict, tlc.verdict))]
+    if Verdict.VIOLATED in (result.verdict, tlc.verdict):
+        both_violated = result.verdict == tlc.verdict == Verdict.VIOLATED
         shortest, names = _shortest_violations(result)
         name = tlc.violated_property
         comparable = both_violated and tlc.trace_length is not None and tlc.is_shortest and result.search == "bfs"
@@ -84,6 +85,7 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
         _build_row("transitions", result.transitions, tlc.transitions, whole and not tlc.symmetry),
         _build_row("depth", result.depth, tlc.depth, whole),
     ]
+    # A generated module may merge states that Python tells apart, so lower counts of TLC are no disagreement.
     merges_states = tlc.is_coarser and (result.distinct_states or 0) > (tlc.distinct_states or 0)
     rows += [row._replace(equal=row.equal or None) if merges_states else row for row in counts]
     return tuple(rows)
@@ -91,10 +93,10 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
 
 def align_vacuity(result: Result, tlc: TlcResult) -> TlcResult:
     """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs vacuous."""
-    empty = result.complete and result.verdict == "incomplete" and any(p.empty for p in result.properties)
-    if tlc.verdict != "holds" or not empty:
+    empty = result.complete and result.verdict == Verdict.INCOMPLETE and any(p.empty for p in result.properties)
+    if tlc.verdict != Verdict.HOLDS or not empty:
         return tlc
-    return replace(tlc, verdict="incomplete", stopped=explain_incomplete(result), judges_nothing=True)
+    return replace(tlc, verdict=Verdict.INCOMPLETE, stopped=explain_incomplete(result), judges_nothing=True)
 
 
 def _build_row(quantity: str, ours: str | int | None, tlc: str | int | None, comparable: bool) -> ComparisonRow:
@@ -116,7 +118,7 @@ def compare_states(model: str, ours: Iterable[FullState], dump: Path, channel: s
 def compare_state_sets(
     ours: Iterable[TlaState], tlc_states: Iterable[TlaState], orbits: tuple[int | None, int | None] = (None, None)
 ) -> StateSetComparison:
-    """Compare two sets of TLA+ states element by element."""
+    """Compare two sets of TLA+ states element by element. `orbits` gives the fields `orbits` and `kept`."""
     mapped = set(map(freeze_state, ours))
     missing, extra = set(mapped), set()
     for state in map(freeze_state, tlc_states):  # one at a time, to keep only one copy of the common states
@@ -124,9 +126,18 @@ def compare_state_sets(
             missing.discard(state)
         else:
             extra.add(state)
-    counts = len(mapped) - len(missing), len(missing), len(extra)
-    examples = _pick_examples(missing), _pick_examples(extra)
-    return StateSetComparison(*counts, *examples, *orbits, frozenset(missing), frozenset(extra))
+    orbit_count, kept = orbits
+    return StateSetComparison(
+        common=len(mapped) - len(missing),
+        only_ours=len(missing),
+        only_tlc=len(extra),
+        examples_ours=_pick_examples(missing),
+        examples_tlc=_pick_examples(extra),
+        orbits=orbit_count,
+        kept=kept,
+        strays_ours=frozenset(missing),
+        strays_tlc=frozenset(extra),
+    )
 
 
 def read_dump(path: Path) -> Iterator[TlaState]:

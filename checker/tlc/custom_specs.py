@@ -72,7 +72,12 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
     def map_variables(state: Any) -> TlaState:
         parts = get_fields(state) or {"state": state}
         own = variables - {"past", "network", "held", "events"}
-        return {n: map_value(x) for field, x in parts.items() for n in (field, variable_name(field)) if n in own}
+        return {
+            variable: map_value(value)
+            for field, value in parts.items()
+            for variable in (field, variable_name(field))
+            if variable in own
+        }
 
     tables: list[Any] = [tla_specs.SPEC_MODULES, tla_specs.CUSTOM_SOURCES, tla_specs.CUSTOM_CLASSES, STATE_MAPPINGS]
     before = [dict(table) for table in tables]

@@ -19,6 +19,7 @@ from precede.checker.search.explicit import Limits
 from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, UsageError
 from precede.checker.support.formats import RUNS
 from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.verdicts import Verdict
 from .comparison import align_vacuity, compare_results
 from .manifest import ManifestEntry
 from .process import OnProgress
@@ -90,9 +91,9 @@ def run_entry(
     raise_if_interrupted(own_result.stopped)
     tlc_result = align_vacuity(own_result, tlc_result)
     incomplete = []
-    if tlc_result.verdict == "incomplete":
+    if tlc_result.verdict == Verdict.INCOMPLETE:
         incomplete.append(f"incomplete: {tlc_result.stopped}")
-    if own_result.verdict == "incomplete":
+    if own_result.verdict == Verdict.INCOMPLETE:
         incomplete.append(f"precede is incomplete: {explain_incomplete(own_result)}")
     rows = compare_results(own_result, tlc_result)
     differences = [*incomplete, *_diff_with_manifest(run, tlc_result)]
@@ -102,10 +103,10 @@ def run_entry(
 
 def _diff_with_manifest(run: ManifestEntry, found: TlcResult) -> Iterator[str]:
     """Yield each difference between TLC's result and the manifest's expectation."""
-    if found.verdict == "incomplete":
+    if found.verdict == Verdict.INCOMPLETE:
         return
-    both_hold = found.verdict == run.verdict == "holds"
-    both_violated = found.verdict == run.verdict == "violated"
+    both_hold = found.verdict == run.verdict == Verdict.HOLDS
+    both_violated = found.verdict == run.verdict == Verdict.VIOLATED
     for quantity, expected, value, is_comparable in (
         ("verdict", run.verdict, found.verdict, True),
         ("violated", run.violated, found.violated_property, both_violated),
@@ -128,7 +129,8 @@ def exit_code(outcomes: Sequence[EntryResult], requested: int) -> int:
     """Return 0 if all `requested` runs are as expected, 1 if one differs, and 3 if one is missing or incomplete."""
     if any(outcome.disagrees for outcome in outcomes):
         return DISAGREE
-    return HOLDS if sum(not outcome.incomplete for outcome in outcomes) == requested else INCOMPLETE
+    finished = [outcome for outcome in outcomes if not outcome.incomplete]
+    return HOLDS if len(finished) == requested else INCOMPLETE
 
 
 COLUMN_TITLES = ("run", "readings", "TLC finds", "distinct states", "transitions", "depth", "seconds", "")
@@ -157,7 +159,7 @@ def _format_cells(
     run: ManifestEntry, verdict: str, violated: str | None, length: int | None, counts: Sequence[int | None]
 ) -> list[str]:
     """Return the cells of a row, up to the depth column."""
-    if verdict == "violated":
+    if verdict == Verdict.VIOLATED:
         verdict = f"{violated} violated" + ("" if length is None else f", {length} steps")
-    count_cells = [f"{count:,}" if verdict == "holds" and count is not None else "" for count in counts]
+    count_cells = [f"{count:,}" if verdict == Verdict.HOLDS and count is not None else "" for count in counts]
     return [run.name, " ".join((*run.readings, *run.settings)), verdict, *count_cells]

@@ -10,6 +10,8 @@ from rich.text import Text
 from precede.checker.core.result import Detail, Result
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.render.report import STYLES, describe_bounds, fit_lines, format_readings, format_table
+from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict
 from .comparison import StateSetComparison, compare_results
 from .output import ActionCount
 from .result import TlcResult
@@ -30,7 +32,7 @@ def format_remarks(tlc: TlcResult) -> list[Text]:
 
 def format_coverage(tlc: TlcResult) -> list[Text]:
     """Format how often each action was taken, and list the actions that never were."""
-    return format_action_counts(tlc.coverage or (), f"{SPEC_MODULES[tlc.model]}.tla", tlc.verdict == "holds")
+    return format_action_counts(tlc.coverage or (), f"{SPEC_MODULES[tlc.model]}.tla", tlc.verdict == Verdict.HOLDS)
 
 
 def format_action_counts(counts: tuple[ActionCount, ...], file: str, is_complete: bool) -> list[Text]:
@@ -58,11 +60,13 @@ def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
     runs = describe_bounds(tlc.bounds)
     title = f"{tlc.model}, readings {readings}" if readings else tlc.model
     lines = [Text(f"{title}: {tlc.version or 'TLC'}, {walks:,} random walks of at most {depth:,} steps, seed {seed}")]
-    if tlc.verdict == "violated":
+    if tlc.verdict == Verdict.VIOLATED:
         sentence = f"violated: {tlc.violated_property}; in runs of {runs}"
     else:
         sentence = f"incomplete: {tlc.stopped}; no violation found so far in runs of {runs}"
-    lines += [Text()] if replay else [Text(sentence, style=STYLES[tlc.verdict]), Text()]  # a replay has its own verdict
+    if not replay:  # a replay has its own verdict
+        lines.append(Text(sentence, style=STYLES[tlc.verdict]))
+    lines.append(Text())
     if tlc.trace_length is not None:
         rows = [[f"{tlc.trace_length:,}", f"steps of the counterexample, to {tlc.violated}"]]
     else:
@@ -92,10 +96,10 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
     """Format precede's result and TLC's side by side, and mark their differences."""
     rows = [["", "precede", "TLC", ""]]
     for row in compare_results(ours, tlc):
-        agreement = "not comparable" if row.equal is None else "equal" if row.equal else "different"
+        agreement = {True: "equal", False: "different", None: "not comparable"}[row.equal]
         rows.append([row.what, _format_cell(row.ours), _format_cell(row.tlc), agreement])
     rows.append(["seconds", f"{ours.seconds:.2f}", f"{tlc.seconds:.2f}", "with Java's start"])
-    workers = f"{tlc.workers} worker{'s' if tlc.workers > 1 else ''}"
+    workers = counted(tlc.workers, "worker")
     readings = f", readings {format_readings(ours)}" if ours.readings else ""
     lines = [
         Text(f"{ours.model}{readings}: precede and {tlc.version or 'TLC'} with {workers}"),
@@ -127,9 +131,12 @@ def format_state_sets(sets: StateSetComparison) -> list[Text]:
         if steps is not None:
             lines += [Text(), Text(f"a shortest run to a state that only {owner} has:")]
             lines += [Text(f"  {number}  {step}") for number, step in enumerate(steps, 1)]
-            lines += [] if steps else [Text("  no step: it is the initial state")]
+            if not steps:
+                lines.append(Text("  no step: it is the initial state"))
     return lines
 
 
 def _format_cell(value: str | int | None) -> str:
-    return "" if value is None else f"{value:,}" if isinstance(value, int) else value
+    if isinstance(value, int):
+        return f"{value:,}"
+    return value or ""

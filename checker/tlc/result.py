@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
+from precede.checker.support.verdicts import Verdict, verdict_exit_code, violation_exit_code
 from .configuration import formula_to_property
 from .output import ActionCount
 from .values import Value
@@ -62,7 +62,7 @@ class TlcResult:
     @property
     def complete(self) -> bool:
         """Whether the whole bound was explored."""
-        return self.verdict == "holds" or self.judges_nothing
+        return self.verdict == Verdict.HOLDS or self.judges_nothing
 
     @property
     def violated_property(self) -> str | None:
@@ -72,7 +72,9 @@ class TlcResult:
     @property
     def trace_length(self) -> int | None:
         """The number of steps of the counterexample, including the one that closes a lasso; None without one."""
-        return len(self.trace) - 1 + (self.loop is not None) if self.trace else None
+        if not self.trace:
+            return None
+        return len(self.trace) - 1 if self.loop is None else len(self.trace)
 
     @property
     def is_shortest(self) -> bool:
@@ -83,11 +85,8 @@ class TlcResult:
     @property
     def exit_code(self) -> int:
         """The exit code (docs/reference/cli.md)."""
-        if self.verdict == "violated":
-            if self.violated_property != "Delivery":
-                return VIOLATED
-            return STUCK if self.loop is None else UNFAIR_CYCLE
-        return HOLDS if self.verdict == "holds" else INCOMPLETE
+        violation = violation_exit_code(self.violated_property, is_lasso=self.loop is not None)
+        return verdict_exit_code(self.verdict, [violation])
 
     def as_json(self) -> dict[str, Any]:
         """Return the object under "tlc" in the JSON of `precede tlc`."""

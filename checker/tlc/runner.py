@@ -18,6 +18,7 @@ from precede.checker.core.properties import UserProperty
 from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible, require_symmetry
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java import find_jar, find_java, supports_parallel_liveness
+from precede.checker.support.verdicts import Verdict, require_evidence
 from .configuration import (
     SEMANTIC_VARIANTS,
     TEMPORAL_FORMULAS,
@@ -81,8 +82,7 @@ def run_tlc(
     cfg = format_configuration(
         model, readings, bounds, invariants, settings=settings, temporal=temporal, symmetry=symmetry
     )
-    options = [*(GRAPH_OPTIONS if graph else ()), *(COVERAGE_OPTIONS if coverage else ())]
-    options += [] if simulate is None else simulation_options(simulate)
+    options = _list_options(graph is not None, coverage, simulate)
     try:
         with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
             folder = Path(name)
@@ -97,13 +97,8 @@ def run_tlc(
     except OSError as error:
         raise EnvironmentProblem(f"TLC could not be run: {error}") from None
     output = child.output
-    stopped = None if child.finished else diagnose_incomplete(child)
     violated = identify_violated_formula(output, temporal)
-    if simulate is not None and violated is None and stopped is None:
-        stopped = f"all {simulate.walks:,} random walks are taken: evidence, not proof"
-    judges_nothing = stopped is None and violated is None and (output.generated or 0) <= 1
-    if judges_nothing:
-        stopped = "nothing was checked: the specification allows no step"
+    verdict, stopped = _decide(child, violated, simulate)
     counts_steps = LIVENESS_FORMULA not in temporal
     actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
     return TlcResult(
@@ -113,7 +108,7 @@ def run_tlc(
         invariants=invariants,
         workers=workers,
         version=output.version,
-        verdict="violated" if violated else "incomplete" if stopped else "holds",
+        verdict=verdict,
         stopped=stopped,
         violated=violated,
         distinct_states=output.distinct,
@@ -127,8 +122,35 @@ def run_tlc(
         symmetry=symmetry,
         simulation=simulate,
         coverage=actions if coverage else None,
-        judges_nothing=judges_nothing,
+        judges_nothing=verdict is Verdict.INCOMPLETE and child.finished and simulate is None,
     )
+
+
+def _list_options(writes_graph: bool, coverage: bool, simulate: Simulation | None) -> list[str]:
+    options: list[str] = []
+    if writes_graph:
+        options += GRAPH_OPTIONS
+    if coverage:
+        options += COVERAGE_OPTIONS
+    if simulate is not None:
+        options += simulation_options(simulate)
+    return options
+
+
+def _decide(child: TlcProcess, violated: str | None, simulate: Simulation | None) -> tuple[Verdict, str | None]:
+    """Return the verdict, and why the run does not cover the whole bound; None if it does."""
+    stopped = None if child.finished else diagnose_incomplete(child)
+    if violated:
+        return Verdict.VIOLATED, stopped
+    if stopped:
+        return Verdict.INCOMPLETE, stopped
+    if simulate is not None:
+        return Verdict.INCOMPLETE, f"all {simulate.walks:,} random walks are taken: evidence, not proof"
+    steps = max(0, (child.output.generated or 0) - 1)
+    checked = require_evidence(
+        Verdict.HOLDS, steps, reason="the specification allows no step", remedy="raise the bounds, such as --sends"
+    )
+    return checked.verdict, checked.note or None
 
 
 def list_temporal_formulas(model: str) -> tuple[str, ...]:

@@ -51,7 +51,7 @@ def explain_parse_error(lines: Sequence[str], workspace: Workspace, jar: Jar) ->
         )
         return f"{workspace.locate(workspace.root)}: {_shorten(cause) or 'TLC cannot parse it'}"
     first = re.split(rf"\n(?:{SPAN.pattern}$|\*\*\* |Semantic processing)", errors[span.end() :], flags=re.MULTILINE)[0]
-    message = f"{workspace.locate(span[5], int(span[1]))}: {replace_spans(_shorten(first), workspace)}"
+    message = f"{workspace.locate(span['module'], int(span['line']))}: {replace_spans(_shorten(first), workspace)}"
     if workspace.missing_proof_libraries and "Unknown operator" in first:
         libraries = ", ".join(workspace.missing_proof_libraries)
         message += f" It may come from {libraries}, which is missing: name the library of TLAPS with --library."
@@ -95,21 +95,29 @@ def explain_configuration_error(output: TlcOutput, file: Path | None, config: Co
         message += f" Give --constant {constant[1]}=VALUE."
     numbered = re.search(r"configuration file at line (\d{1,9})", error)
     named = re.search(r"(\w+) specified in the|undefined identifier (\w+)|identifier (\w+) does not", error)
-    line = int(numbered[1]) if numbered else config.find_line(named[named.lastindex or 0]) if named else None
+    line = None
+    if numbered:  # TLC may name a line that precede added after the user's last one
+        line = min(int(numbered[1]), config.line_of(len(config.text.rstrip())))
+    elif named:
+        line = config.find_line(next(filter(None, named.groups())))
     if file is None:
         return f"{workspace.locate(workspace.root)} has no configuration file: {message}"
-    return f"{file}:{min(line, config.line_of(len(config.text.rstrip())))}: {message}" if line else f"{file}: {message}"
+    return f"{file}:{line}: {message}" if line else f"{file}: {message}"
 
 
 def explain_evaluation_error(output: TlcOutput, workspace: Workspace, jar: Jar) -> tuple[str, str]:
     """Return the message of TLC's first error, and its place."""
     error = output.errors[0]
     action = "".join(output.actions[-1:]) if INCOMPLETE_SUCCESSOR in output.codes else ""
-    spans = [span for span in SPAN.finditer(f"{action} {error}") if span[5] in workspace.modules]
+    spans = [span for span in SPAN.finditer(f"{action} {error}") if span["module"] in workspace.modules]
     formula = re.search(r"(?:invariant|property) (\w+)", error)
+    # The most precise place that is known: from the call stack, from the message, the formula's definition, the file.
     place = locate_error(output, workspace.locate, workspace.modules.__contains__)
-    place = place or (workspace.locate(spans[-1][5], int(spans[-1][1])) if spans else "")
-    place = place or (formula and workspace.locate_definition(formula[1])) or workspace.locate(workspace.root)
+    if not place and spans:
+        place = workspace.locate(spans[-1]["module"], int(spans[-1]["line"]))
+    if not place and formula:
+        place = workspace.locate_definition(formula[1]) or ""
+    place = place or workspace.locate(workspace.root)
     message = clean_error(error, workspace)
     if jar.is_old and re.search("TLC[GS]et", error):
         used = (NEWER_FEATURES.search(module.code) for module in workspace.modules.values())
@@ -125,7 +133,7 @@ def clean_error(error: str, workspace: Workspace) -> str:
 
 def replace_spans(text: str, workspace: Workspace) -> str:
     """Replace each "line 1, col 2 to line 3, col 4 of module M" by file:line."""
-    return SPAN.sub(lambda span: workspace.locate(span[5], int(span[1])), text)
+    return SPAN.sub(lambda span: workspace.locate(span["module"], int(span["line"])), text)
 
 
 def _shorten(text: str) -> str:

@@ -29,8 +29,10 @@ def get_fields(value: Any) -> dict[str, Any]:
     """Return the fields of a named tuple, an object or a dict with strings as keys; else an empty dict."""
     if isinstance(value, dict):
         return value if all(type(key) is str for key in value) else {}
-    if isinstance(value, tuple | int | str | Enum):
-        return dict(zip(getattr(value, "_fields", ()), value, strict=False)) if isinstance(value, tuple) else {}
+    if isinstance(value, tuple):
+        return dict(zip(getattr(value, "_fields", ()), value, strict=False))
+    if isinstance(value, int | str | Enum):
+        return {}
     names = [f.name for f in fields(value)] if is_dataclass(value) else []
     names += [*getattr(value, "__dict__", ()), *slots_of(type(value))]
     return {
@@ -49,7 +51,7 @@ def map_value(value: Any) -> Value:
         return value.name
     if isinstance(value, defaultdict) and value.default_factory:
         default = map_value(value.default_factory())
-        return frozenset(map_value(entry) for entry in value.items() if map_value(entry[1]) != default)
+        return frozenset(map_value((key, part)) for key, part in value.items() if map_value(part) != default)
     if parts := get_fields(value):
         return record(**{name: map_value(part) for name, part in parts.items()})
     if isinstance(value, set | frozenset | dict):
@@ -147,7 +149,8 @@ def _map_differences_control(control: Any, processes: int) -> Value:
 
 def _map_broadcast_state(state: Any) -> TlaState:
     """Map a state of serialised broadcast. In TLA+, `turn` is always a number; `holds` says who has the token."""
-    own = frozenset(record(msg=map_message(p.message), t=p.control[0], last=p.control[1]) for p in state.own)
+    stamps = ((packet.message, packet.control) for packet in state.own)
+    own = frozenset(record(msg=map_message(message), t=t, last=last) for message, (t, last) in stamps)
     return {**map_fields(state), "holds": state.turn is not None, "turn": state.turn or 0, "own": own}
 
 

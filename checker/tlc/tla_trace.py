@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain, islice, repeat
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -27,7 +28,7 @@ MAX_CELLS = 10_000_000
 """The most values in a trace: its states times its variables."""
 MAX_TEXT = 2000
 KINDS = ("invariant", "deadlock", "assertion", "step", "liveness", "postcondition", "assumption", "error")
-SPAN = re.compile(r"line (\d{1,9}), col (\d{1,9}) to line (\d{1,9}), col (\d{1,9}) of module (\w+)")
+SPAN = re.compile(r"line (?P<line>\d{1,9}), col (\d{1,9}) to line (\d{1,9}), col (\d{1,9}) of module (?P<module>\w+)")
 CALL = re.compile(r"Line (\d{1,9}), column \d+ to line \d+, column \d+ in (\w+)")
 
 State = Mapping[str, Value]
@@ -103,11 +104,12 @@ class TlaTrace:
         if self.loop is not None:
             repeat = f"steps {self.loop + 1} to {steps} repeat" if self.loop + 1 < steps else f"step {steps} repeats"
             return f"the run stops {when} and stutters for ever" if self.stutters else f"{repeat} for ever"
+        last_step = f"step {steps}" if steps else "the initial state"
         return {
             "invariant": f"{name or 'the invariant'} is false {when}",
             "deadlock": f"no action is enabled {when}",
             "assertion": f"the assertion{place} fails {when}" + (f": {name}" if name else ""),
-            "step": f"{name or 'the property'} does not allow {f'step {steps}' if steps else 'the initial state'}",
+            "step": f"{name or 'the property'} does not allow {last_step}",
             "error": f"TLC cannot evaluate the specification {when}",
         }.get(kind, "")
 
@@ -177,8 +179,9 @@ def build_trace(
     whole: list[State] = [dict(sorted(states[0].items()))]
     for state in states[1:]:
         whole.append({**whole[-1], **state})
-    whole += [] if back_to is None else [whole[back_to]]
-    padded = [*actions, *[Action()] * len(whole)][: len(whole) - 1]
+    if back_to is not None:
+        whole.append(whole[back_to])
+    padded = islice(chain(actions, repeat(Action())), len(whole) - 1)  # some formats name no actions
     clipped = tuple(Action(name[:MAX_TEXT], location[:MAX_TEXT]) for name, location in padded)
     failure = failure and Failure(*(text[:MAX_TEXT] for text in failure))
     loop = len(whole) - 1 if stutters and back_to is None else back_to
@@ -192,8 +195,11 @@ def _locate_in_module(module: str, line: int) -> str:
 def locate_error(output: TlcOutput, locate: Locate, is_own: Callable[[str], bool] = bool) -> str:
     """Return the place of the innermost expression of TLC's call stack, preferring the user's modules; or ""."""
     calls = CALL.findall(output.call_stack)
-    line, module = ([call for call in calls if is_own(call[1])] or calls or [("", "")])[-1]
-    return locate(module, int(line)) if line else ""
+    if not calls:
+        return ""
+    own_calls = [(line, module) for line, module in calls if is_own(module)]
+    line, module = (own_calls or calls)[-1]
+    return locate(module, int(line))
 
 
 def trace_from_output(
@@ -219,9 +225,9 @@ def _parse_action(label: str, read_source: Callable[[str], str], locate: Locate)
     if span is None:
         return Action(label.removeprefix("<").removesuffix(">"))
     name = label[: span.start()].removeprefix("<").strip()
-    body = source_span(read_source(span[5]).split("\n"), *map(int, span.groups()[:4]))
+    body = source_span(read_source(span["module"]).split("\n"), *map(int, span.groups()[:4]))
     inner = applied_operator(body) if "\\E" in body else None
-    return Action(inner or name, locate(span[5], int(span[1])))
+    return Action(inner or name, locate(span["module"], int(span["line"])))
 
 
 def read_any_trace(path: str | Path) -> Trace | TlaTrace:

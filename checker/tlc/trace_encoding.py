@@ -71,7 +71,8 @@ class FlatRun:
 
     def __init__(self, run: Run) -> None:
         self._run = run
-        self._flat: dict[int, tuple[Past, Past]] = {}  # by identity: comparing two pasts can take exponential time
+        # Keyed by id, since comparing two pasts can take exponential time. Holding the past keeps its id in use.
+        self._flat: dict[int, tuple[Past, Past]] = {}
 
     def map_current_state(self) -> TlaState:
         """Return the run's current state as values of the specification's variables."""
@@ -95,7 +96,8 @@ class FlatRun:
         if id(past) not in self._flat:
             messages = frozenset(_without_past(sent.message) for sent in past.sent)
             self._flat[id(past)] = past, past._replace(sent=messages)
-        return self._flat[id(past)][1]
+        _, flat = self._flat[id(past)]
+        return flat
 
 
 @lru_cache(maxsize=100_000)
@@ -166,7 +168,8 @@ class ValueWriter:
             parts: Iterable[bytes] = map(self._content_hash, value.pairs if isinstance(value, Function) else value)
             key = _digest(type(value).__name__, parts if isinstance(value, tuple) else sorted(parts))
             self._keys[id(value)] = value, key
-        return self._keys[id(value)][1]
+        _, key = self._keys[id(value)]
+        return key
 
 
 def _digest(kind: str, parts: Iterable[bytes]) -> bytes:

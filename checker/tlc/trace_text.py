@@ -42,7 +42,11 @@ def chart_of(trace: TlaTrace, messages: Messages) -> Chart:
         is_wrong = step == len(trace.actions) and trace.failure is not None and trace.loop is None
         note = f"overtakes {overtaking.late.label}" if overtaking and overtaking.early.ended == step else ""
         marked = tuple(columns[name] for name in actors)
-        rows.append(Row(marked, text or action.name, "wrong" if is_wrong else "event" if text else "minor", note))
+        if is_wrong:
+            rows.append(Row(marked, text or action.name, "wrong", note))
+        else:
+            rows.append(Row(marked, text or action.name, "event" if text else "minor", note))
+    # The row of step n has the index n - 1.
     indices = {copy: index for index, copy in enumerate(messages.copies)}
     arrows = [
         Arrow(
@@ -127,12 +131,8 @@ def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, st
         yield Text.assemble((f"{step:>{width}}  {name}", "bold"), (place, "dim"))
         if states:
             yield from _state_lines(trace.states[step], indent, whole)
-            continue
-        changes = list_changes(trace.states[step - 1], trace.states[step])
-        for change in changes if whole else changes[:MAX_CHANGES]:
-            yield Text(f"{indent}{_shorten(change.path, whole)}: {_shorten(change.text, whole)}")
-        if not changes or (len(changes) > MAX_CHANGES and not whole):
-            yield Text(indent + (f"and {len(changes) - MAX_CHANGES:,} more" if changes else "no change"), style="dim")
+        else:
+            yield from _change_lines(trace.states[step - 1], trace.states[step], indent, whole)
     if trace.loop is not None:
         state = f"the state after step {trace.loop}" if trace.loop else "the initial state"
         yield Text("stuttering for ever" if trace.stutters else f"back in {state}, for ever", style="yellow")
@@ -141,12 +141,23 @@ def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, st
         yield from _state_lines(trace.states[-1], indent, whole)
 
 
+def _change_lines(before: State, after: State, indent: str, whole: bool) -> Iterator[Text]:
+    changes = list_changes(before, after)
+    shown = changes if whole else changes[:MAX_CHANGES]
+    for change in shown:
+        yield Text(f"{indent}{_shorten(change.path, whole)}: {_shorten(change.text, whole)}")
+    if not changes:
+        yield Text(f"{indent}no change", style="dim")
+    elif len(shown) < len(changes):
+        yield Text(f"{indent}and {len(changes) - len(shown):,} more", style="dim")
+
+
 def _state_lines(state: State, indent: str, whole: bool) -> Iterator[Text]:
     for name, value in state.items():
         yield Text(indent + _shorten(f"{name} = {format_value(value)}", whole))
 
 
 def _shorten(text: str, whole: bool) -> str:
-    if whole or len(text) <= MAX_CHARACTERS * 1.2:
+    if whole or len(text) <= MAX_CHARACTERS * 1.2:  # the remark would be as long as what it replaces
         return printable(text)
     return f"{printable(text[:MAX_CHARACTERS])}... ({len(text) - MAX_CHARACTERS:,} more characters)"

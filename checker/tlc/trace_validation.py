@@ -48,7 +48,9 @@ class ValidationResult:
     @property
     def exit_code(self) -> int:
         """The exit code: 0 if the run is allowed, 1 if specification and model disagree, 3 if TLC was stopped."""
-        return INCOMPLETE if self.stopped else HOLDS if self.refused is None else DISAGREE
+        if self.stopped:
+            return INCOMPLETE
+        return HOLDS if self.refused is None else DISAGREE
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace validate --json`."""

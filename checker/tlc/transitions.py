@@ -23,8 +23,8 @@ from .replay import replay_prefix
 from .state_mappings import TlaState
 from .values import TlaParseError, format_value, parse_state
 
-NODE = re.compile(r'^(-?\d+) \[label="((?:[^"\\]|\\.)*)"')
-EDGE = re.compile(r'^(-?\d+) -> (-?\d+) \[label="(\w+)')
+NODE = re.compile(r'^(?P<id>-?\d+) \[label="(?P<state>(?:[^"\\]|\\.)*)"')
+EDGE = re.compile(r'^(?P<before>-?\d+) -> (?P<after>-?\d+) \[label="(?P<action>\w+)')
 ESCAPED = re.compile(r"\\(.)")
 
 
@@ -68,9 +68,9 @@ def iter_tlc_transitions(graph: Path, numbering: StateNumbering) -> Iterator[Tra
         with graph.open(encoding="utf-8") as file:
             for line in file:
                 if node := NODE.match(line):
-                    nodes[node[1]] = numbering(parse_state(ESCAPED.sub(_unescape, node[2])))
+                    nodes[node["id"]] = numbering(parse_state(ESCAPED.sub(_unescape, node["state"])))
                 elif edge := EDGE.match(line):
-                    edges.append((edge[1], edge[3], edge[2]))
+                    edges.append((edge["before"], edge["action"], edge["after"]))
         for before, action, after in edges:
             yield Transition(nodes[before], action, nodes[after])
     except OSError as error:

@@ -29,6 +29,7 @@ PROCESS = re.compile(r"p([1-9][0-9]{0,8})")
 NAME = re.compile(r"[0-9_]*[A-Za-z]\w*", re.ASCII)
 CONJUNCT = re.compile(r"^/\\ (\w+) = ", re.MULTILINE)
 BRACKETS = {"(": ")", "[": "]", "{": "}", "<<": ">>"}
+_DEPTH_CHANGES = dict.fromkeys(BRACKETS, 1) | dict.fromkeys(BRACKETS.values(), -1)
 COMPOUND = re.compile(r"[(\[{\\]|<<|SUBSET |UNION ")
 MAX_DEPTH = 60
 MAX_INTERVAL = 256
@@ -88,7 +89,7 @@ def function(pairs: Iterable[tuple[Value, Value]]) -> Value:
 def parse_value(text: str) -> Value:
     """Parse the text of one value. Raises `TlaParseError`."""
     tokens = [*TOKEN.findall(text), END]
-    if max(accumulate((token in BRACKETS) - (token in (")", "]", "}", ">>")) for token in tokens)) > MAX_DEPTH:
+    if max(accumulate(_DEPTH_CHANGES.get(token, 0) for token in tokens)) > MAX_DEPTH:
         raise TlaParseError(f"the value is nested deeper than {MAX_DEPTH} levels")
     try:
         value, index = _parse_at(tokens, 0)

@@ -88,10 +88,8 @@ class Module:
         """Replace the text by the output of the PlusCal translator."""
         found = TRANSLATION.search(text)
         first, last = (text.count("\n", 0, offset) + 1 for offset in (found.span() if found else (0, 0)))
-        self.translation, self.shift = (
-            range(first, last + 1),
-            text.rstrip().count("\n") - self.text.rstrip().count("\n"),
-        )
+        self.translation = range(first, last + 1)
+        self.shift = text.rstrip().count("\n") - self.text.rstrip().count("\n")
         self.text = text
 
 
@@ -114,18 +112,25 @@ class Workspace:
         self.jars = [library.resolve() for library in libraries if not library.is_dir()]
         self.jars += [jar.resolve() for place in self.folders[1:] for jar in sorted(place.glob("*.jar"))]
         self.modules = {self.root: _read_module(file)}
-        pending, absent = [self.root], []
-        for importer in pending:
-            for name, _ in self.modules[importer].list_imports():
-                paths = (place / f"{name}.tla" for place in self.folders)
-                if name not in self.modules and (path := next(filter(os.path.isfile, paths), None)):
-                    self.modules[name] = _read_module(path)
-                    pending.append(name)
-                elif name not in self.modules:
-                    absent.append(name)
+        absent = self._read_imports()
         self.missing_proof_libraries = [
             name for name in PROOF_LIBRARIES if name in absent and not any(_has_module(jar, name) for jar in self.jars)
         ]
+
+    def _read_imports(self) -> set[str]:
+        """Read all that the root imports, directly or not. Return the names without a file, such as Naturals."""
+        pending, absent = [self.root], set()
+        for importer in pending:
+            for name, _ in self.modules[importer].list_imports():
+                if name in self.modules:
+                    continue
+                paths = (place / f"{name}.tla" for place in self.folders)
+                if path := next(filter(os.path.isfile, paths), None):
+                    self.modules[name] = _read_module(path)
+                    pending.append(name)
+                else:
+                    absent.add(name)
+        return absent
 
     def copy(self) -> Workspace:
         """Return a workspace for another run of a tool, with its own modules and a new folder inside this one's."""
@@ -166,7 +171,8 @@ class Workspace:
         """Add a definition at the end of the root module. Errors in it are reported at `option`."""
         root = self.modules[self.root]
         end = len(root.code)
-        root.added[root.text.count("\n", 0, end) + 2] = option
+        last_line = root.text.count("\n", 0, end) + 1
+        root.added[last_line + 1] = option
         root.text = f"{root.text[:end]}\n{' '.join(definition.splitlines())}\n{root.text[end:]}"
 
     def locate(self, module: str, line: int | None = None) -> str:
@@ -176,7 +182,7 @@ class Workspace:
         own = self.modules[module]
         if line is None:
             return str(own.path)
-        if option := own.added.get(line) or own.added.get(line - 1):
+        if option := own.added.get(line) or own.added.get(line - 1):  # an unfinished one fails on the next line
             return option
         if line in own.translation:
             return f"{own.path}:{own.translation.start - 1} (in the translation of the algorithm that ends here)"

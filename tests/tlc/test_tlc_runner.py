@@ -351,7 +351,7 @@ def test_a_specification_without_a_step_is_no_evidence(java):
     java(format_messages(STARTED, SUCCESS, one, (2194, 0, "The depth of the complete state graph search is 1.")))
     result = run_tlc_on_rst()
     assert (result.verdict, result.exit_code, result.complete) == ("incomplete", 3, True)
-    assert result.stopped == "nothing was checked: the specification allows no step"
+    assert result.stopped == "nothing was checked: the specification allows no step; raise the bounds, such as --sends"
 
 
 @pytest.mark.parametrize(
