@@ -4,22 +4,25 @@ A *packet* is a *copy* (a message on its way to one destination) or a *signal* (
 at j before an earlier message from k, the algorithm names k as its *blocker*. The packet is buffered, and is tested
 again only after j accepts a packet from k. Its wait is *false* (needless) once all that must precede it is delivered.
 
-Kernels cannot allocate, so a message in transit borrows a *slot*: a row of the arrays of control information. `a` is
-the algorithm's state (`kernel_interface`), `truth` a `GroundTruth`, `m` a message, `i` a sender and `j` a receiver.
+Kernels cannot allocate, so a message in transit borrows a *slot*: a row of the arrays of control information. `state`
+is the algorithm's (see `kernel_interface`), `m` is a message, `i` a sender and `j` a receiver.
 """
+
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
+from precede.checker.support.native.arrays import Bools, Floats, Int16s, Int32s, Int64s, Words
 from precede.checker.support.native.kernels import inlined, kernel
-from .ground_truth import is_deliverable, track_delivery, track_send
+from .ground_truth import NONE, GroundTruth, is_deliverable, track_delivery, track_send
 from .kernel_interface import (
     ANY,
     READY,
+    AlgorithmState,
     blocker,
     deliver,
     digest,
@@ -31,8 +34,8 @@ from .kernel_interface import (
     signal_receive,
     signal_size,
 )
-from .numba_helpers import kernel_helper
 from .random_streams import draw_extra_delay
+from .workload import Schedule
 
 STALE = -2
 """The blocker of a buffered packet whose delivery condition must be tested again."""
@@ -42,245 +45,281 @@ DONE, UNDELIVERED, OUT_OF_SLOTS, STATE_OVERFLOW, TOO_MANY_SIGNALS = range(5)
 algorithm's own arrays, or of the signal arrays."""
 
 SIZE_COMPONENTS = 4
-"""The number of sums over measured copies: non-empty entries, their ids, delivery constraints, distinct senders."""
+FILLED_ENTRIES, IDS, CONSTRAINTS, SENDERS = range(SIZE_COMPONENTS)
+"""The sums over measured copies in `RunOutput.parts`: non-empty entries, their ids, delivery constraints, and distinct
+senders."""
+
+SENDER, DESTINATION = range(2)
+SENT, RECEIVED = range(2)
+UNITS, BYTES = range(2)
+"""The columns of `signal_ends`, `signal_times` and `signal_sizes` in `RunOutput`."""
 
 
 class RunOutput(NamedTuple):
     """The arrays that a run fills. `outcome.Outcome` describes those without a comment."""
 
-    delivered: NDArray[np.float64]
-    buffered: NDArray[np.bool_]
-    free_since: NDArray[np.float64]
-    units: NDArray[np.int32]
-    bytes: NDArray[np.int32]
-    digest: NDArray[np.uint64]
-    order: NDArray[np.int64]
-    parts: NDArray[np.int64]
-    signal_ends: NDArray[np.int32]  # per signal: (sender, destination)
-    signal_times: NDArray[np.float64]
-    signal_sizes: NDArray[np.int64]
-    signals: NDArray[np.int64]  # one element: the number of signals sent
+    delivered: Floats
+    buffered: Bools
+    free_since: Floats
+    units: Int32s
+    bytes: Int32s
+    digest: Words
+    order: Int64s
+    parts: Int64s
+    signal_ends: Int32s  # per signal: (sender, destination)
+    signal_times: Floats
+    signal_sizes: Int64s
+    signals: Int64s  # one element: the number of signals sent
 
 
 class Queues(NamedTuple):
-    """The loop's working state (argument `q`). Copy c is packet c, and signal g is packet g + the number of copies."""
+    """The loop's working state. Copy c is packet c, and signal g is packet g + the number of copies."""
 
-    slot_of: NDArray[np.int32]  # [m]: the slot of a message
-    left: NDArray[np.int32]  # [slot]: its undelivered copies
-    free: NDArray[np.int32]  # a stack of unused slots
-    size: NDArray[np.int64]  # four counters: free slots, heap length, 1 if signals overflowed, copies delivered
-    head: NDArray[np.int64]  # [j]: the oldest packet in j's buffer, a linked list; -1: empty
-    tail: NDArray[np.int64]  # [j]: the newest
-    after: NDArray[np.int64]  # [packet]: the next in its buffer, or -1
-    blocked: NDArray[np.int16]  # [packet]: its blocker, ANY or STALE
-    heap_time: NDArray[np.float64]  # a min-heap of the arrival times of the signals in transit
-    heap_what: NDArray[np.int64]  # the signal of each heap entry
-    signal_slot: NDArray[np.int32]  # [g]: the slot of a signal
-    on_channel: NDArray[np.int64]  # [i * n + j]: the signals sent from i to j so far
+    slot_of: Int32s  # [m]: the slot of a message
+    copies_left: Int32s  # [slot]: its undelivered copies
+    free_slots: Int32s  # a stack of unused slots
+    free_count: Int64s  # one element: the height of that stack
+    delivered_count: Int64s  # one element: the copies delivered so far
+    head: Int64s  # [j]: the oldest packet in j's buffer, a linked list; -1: empty
+    tail: Int64s  # [j]: the newest
+    after: Int64s  # [packet]: the next in its buffer, or -1
+    blocked: Int16s  # [packet]: its blocker, ANY or STALE
+    heap_time: Floats  # a min-heap of the arrival times of the signals in transit
+    heap_signal: Int64s  # the signal of each heap entry
+    heap_size: Int64s  # one element
+    signal_slot: Int32s  # [g]: the slot of a signal
+    on_channel: Int64s  # [i * n + j]: the signals sent from i to j so far
+    has_too_many_signals: Bools  # one element: the arrays for signals are full
 
 
 @kernel
-def run_event_loop(a: Any, schedule: Any, truth: Any, out: Any, q: Any) -> int:
+def run_event_loop(
+    state: AlgorithmState, schedule: Schedule, truth: GroundTruth, out: RunOutput, queues: Queues
+) -> int:
     """Run the schedule until every copy is delivered or none can be; return an exit code (see `DONE`)."""
     copies = len(schedule.dest)
     at, events = 0, schedule.events
-    while at < len(events) or (q.size[1] > 0 and q.size[3] < copies):
-        now = np.inf
+    while at < len(events) or (queues.heap_size[0] > 0 and queues.delivered_count[0] < copies):
+        is_send, subject, now = False, -1, np.inf  # the subject is the message that is sent, or the arriving packet
         if at < len(events):
-            now = schedule.sent[events[at]] if events[at] >= 0 else schedule.arrived[~events[at]]
-        if q.size[1] > 0 and q.heap_time[0] < now:
-            now = q.heap_time[0]
-            packet = copies + heap_pop(q)
+            is_send = events[at] >= 0
+            subject = events[at] if is_send else ~events[at]
+            now = schedule.sent[subject] if is_send else schedule.arrived[subject]
+        if queues.heap_size[0] > 0 and queues.heap_time[0] < now:  # a signal arrives before the next scheduled event
+            is_send, now = False, queues.heap_time[0]
+            subject = copies + heap_pop(queues)
         else:
-            packet = ~events[at]
             at += 1
-        if packet < 0:
-            if q.size[0] == 0:
-                return OUT_OF_SLOTS
-            handle_send(a, schedule, truth, out, q, now, ~packet)
+        if not is_send:
+            handle_arrival(state, schedule, truth, out, queues, now, subject)
+        elif queues.free_count[0] > 0:
+            handle_send(state, schedule, truth, out, queues, now, subject)
         else:
-            handle_arrival(a, schedule, truth, out, q, now, packet)
-        if failed(a):
+            return OUT_OF_SLOTS
+        if failed(state):
             return STATE_OVERFLOW
-        if q.size[2] > 0:
+        if queues.has_too_many_signals[0]:
             return TOO_MANY_SIGNALS
-    return DONE if q.size[3] == copies else UNDELIVERED
+    return DONE if queues.delivered_count[0] == copies else UNDELIVERED
 
 
 @inlined
-def handle_send(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, m: int) -> None:
+def handle_send(
+    state: AlgorithmState, schedule: Schedule, truth: GroundTruth, out: RunOutput, queues: Queues, now: float, m: int
+) -> None:
     """Allocate a slot for message m, and let the algorithm send it."""
     i = schedule.sender[m]
-    q.size[0] -= 1
-    slot = q.free[q.size[0]]
-    q.slot_of[m] = slot
-    q.left[slot] = schedule.first[m + 1] - schedule.first[m]
-    if truth.kind > 0:
+    queues.free_count[0] -= 1
+    slot = queues.free_slots[queues.free_count[0]]
+    queues.slot_of[m] = slot
+    queues.copies_left[slot] = schedule.first[m + 1] - schedule.first[m]
+    if truth.kind != NONE:
         track_send(truth, schedule, i, m, slot)
-    send(a, schedule, out, i, m, slot)
+    send(state, schedule, out, i, m, slot)
     if len(out.digest) > 0:
         for c in range(schedule.first[m], schedule.first[m + 1]):
-            out.digest[c] = digest(a, schedule, i, schedule.dest[c], m, slot)
-    if emitted(a) > 0:
-        transmit_signals(a, schedule, out, q, now, i)
+            out.digest[c] = digest(state, schedule, i, schedule.dest[c], m, slot)
+    if emitted(state) > 0:
+        transmit_signals(state, schedule, out, queues, now, i)
 
 
-@kernel_helper
-def transmit_signals(a: Any, schedule: Any, out: Any, q: Any, now: float, i: int) -> None:
+@kernel
+def transmit_signals(
+    state: AlgorithmState, schedule: Schedule, out: RunOutput, queues: Queues, now: float, i: int
+) -> None:
     """Put the signals that the last step of process i emitted into the network."""
-    for e in range(emitted(a)):
-        to, slot = emission(a, e)
+    for e in range(emitted(state)):
+        to, slot = emission(state, e)
         g = out.signals[0]
-        if g == len(q.signal_slot):
-            q.size[2] = 1
+        if g == len(queues.signal_slot):
+            queues.has_too_many_signals[0] = True
             return
         out.signals[0] += 1
         channel = i * schedule.processes + to
-        delay = draw_extra_delay(schedule.seed, channel, q.on_channel[channel], schedule.shape, schedule.mean)
-        q.on_channel[channel] += 1
-        q.signal_slot[g] = slot
-        out.signal_ends[g, 0] = i
-        out.signal_ends[g, 1] = to
-        out.signal_times[g, 0] = now
-        out.signal_times[g, 1] = -1
-        units, size = signal_size(a, slot)
-        out.signal_sizes[g, 0] = units
-        out.signal_sizes[g, 1] = size
-        heap_push(q, now + delay, g)
+        delay = draw_extra_delay(schedule.seed, channel, queues.on_channel[channel], schedule.shape, schedule.mean)
+        queues.on_channel[channel] += 1
+        queues.signal_slot[g] = slot
+        out.signal_ends[g, SENDER] = i
+        out.signal_ends[g, DESTINATION] = to
+        out.signal_times[g, SENT] = now
+        out.signal_times[g, RECEIVED] = -1
+        units, size = signal_size(state, slot)
+        out.signal_sizes[g, UNITS] = units
+        out.signal_sizes[g, BYTES] = size
+        heap_push(queues, now + delay, g)
 
 
-@kernel_helper
-def heap_push(q: Any, time: float, signal: int) -> None:
+@kernel
+def heap_push(queues: Queues, time: float, signal: int) -> None:
     """Add a signal to the heap, keyed by its arrival time."""
-    at = q.size[1]
-    q.size[1] += 1
+    at = queues.heap_size[0]
+    queues.heap_size[0] += 1
     while at > 0:
         parent = (at - 1) // 2
-        if q.heap_time[parent] <= time:
+        if queues.heap_time[parent] <= time:
             break
-        q.heap_time[at] = q.heap_time[parent]
-        q.heap_what[at] = q.heap_what[parent]
+        queues.heap_time[at] = queues.heap_time[parent]
+        queues.heap_signal[at] = queues.heap_signal[parent]
         at = parent
-    q.heap_time[at] = time
-    q.heap_what[at] = signal
+    queues.heap_time[at] = time
+    queues.heap_signal[at] = signal
 
 
-@kernel_helper
-def heap_pop(q: Any) -> int:
+@kernel
+def heap_pop(queues: Queues) -> int:
     """Remove the earliest signal from the heap and return it."""
-    first = q.heap_what[0]
-    q.size[1] -= 1
-    last = q.size[1]
-    time, signal = q.heap_time[last], q.heap_what[last]
+    first = queues.heap_signal[0]
+    queues.heap_size[0] -= 1
+    last = queues.heap_size[0]
+    time, signal = queues.heap_time[last], queues.heap_signal[last]
     at = 0
     while True:
         child = 2 * at + 1
         if child >= last:
             break
-        if child + 1 < last and q.heap_time[child + 1] < q.heap_time[child]:
+        if child + 1 < last and queues.heap_time[child + 1] < queues.heap_time[child]:
             child += 1
-        if time <= q.heap_time[child]:
+        if time <= queues.heap_time[child]:
             break
-        q.heap_time[at] = q.heap_time[child]
-        q.heap_what[at] = q.heap_what[child]
+        queues.heap_time[at] = queues.heap_time[child]
+        queues.heap_signal[at] = queues.heap_signal[child]
         at = child
-    q.heap_time[at] = time
-    q.heap_what[at] = signal
+    queues.heap_time[at] = time
+    queues.heap_signal[at] = signal
     return first
 
 
 @inlined
-def find_packet_blocker(a: Any, schedule: Any, q: Any, j: int, packet: int) -> int:
+def find_packet_blocker(state: AlgorithmState, schedule: Schedule, queues: Queues, j: int, packet: int) -> int:
     """Return the sender that blocks a packet at j (or ANY), or READY if j can accept it."""
     copies = len(schedule.dest)
     if packet >= copies:
-        return signal_blocker(a, j, q.signal_slot[packet - copies])
+        return signal_blocker(state, j, queues.signal_slot[packet - copies])
     m = schedule.message[packet]
-    return blocker(a, schedule, j, schedule.sender[m], m, q.slot_of[m])
+    return blocker(state, schedule, j, schedule.sender[m], m, queues.slot_of[m])
 
 
 @inlined
-def handle_arrival(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, packet: int) -> None:
+def handle_arrival(
+    state: AlgorithmState,
+    schedule: Schedule,
+    truth: GroundTruth,
+    out: RunOutput,
+    queues: Queues,
+    now: float,
+    packet: int,
+) -> None:
     """Accept an arriving packet together with those that waited for it, or else buffer it."""
     copies = len(schedule.dest)
-    j = schedule.dest[packet] if packet < copies else out.signal_ends[packet - copies, 1]
-    blocked_by = find_packet_blocker(a, schedule, q, j, packet)
+    j = schedule.dest[packet] if packet < copies else out.signal_ends[packet - copies, DESTINATION]
+    blocked_by = find_packet_blocker(state, schedule, queues, j, packet)
     if blocked_by == READY:
-        accept_packet(a, schedule, truth, out, q, now, j, packet)
-        if q.head[j] >= 0:
-            drain_buffer(a, schedule, truth, out, q, now, j)
+        accept_packet(state, schedule, truth, out, queues, now, j, packet)
+        if queues.head[j] >= 0:
+            drain_buffer(state, schedule, truth, out, queues, now, j)
         return
-    q.blocked[packet] = blocked_by
-    q.after[packet] = -1
-    if q.head[j] < 0:
-        q.head[j] = packet
+    queues.blocked[packet] = blocked_by
+    queues.after[packet] = -1
+    if queues.head[j] < 0:
+        queues.head[j] = packet
     else:
-        q.after[q.tail[j]] = packet
-    q.tail[j] = packet
+        queues.after[queues.tail[j]] = packet
+    queues.tail[j] = packet
     if packet < copies:
         out.buffered[packet] = True
         m = schedule.message[packet]
-        if truth.kind > 0 and is_deliverable(truth, schedule, out.delivered, j, m, q.slot_of[m]):
+        if truth.kind != NONE and is_deliverable(truth, schedule, out.delivered, j, m, queues.slot_of[m]):
             out.free_since[packet] = now
 
 
 @inlined
-def accept_packet(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int, packet: int) -> None:
+def accept_packet(
+    state: AlgorithmState,
+    schedule: Schedule,
+    truth: GroundTruth,
+    out: RunOutput,
+    queues: Queues,
+    now: float,
+    j: int,
+    packet: int,
+) -> None:
     """Deliver a copy or receive a signal at j, and mark the packets that waited for its sender as `STALE`."""
     copies = len(schedule.dest)
     if packet < copies:
         m = schedule.message[packet]
-        i, slot = schedule.sender[m], q.slot_of[m]
-        deliver(a, schedule, j, i, m, slot)
+        i, slot = schedule.sender[m], queues.slot_of[m]
+        deliver(state, schedule, j, i, m, slot)
         out.delivered[packet] = now
         if len(out.order) > 0:
-            out.order[q.size[3]] = packet
-        if truth.kind > 0:
+            out.order[queues.delivered_count[0]] = packet
+        if truth.kind != NONE:
             track_delivery(truth, schedule, j, i, m, slot)
-        q.size[3] += 1
-        q.left[slot] -= 1
-        if q.left[slot] == 0:
-            q.free[q.size[0]] = slot
-            q.size[0] += 1
+        queues.delivered_count[0] += 1
+        queues.copies_left[slot] -= 1
+        if queues.copies_left[slot] == 0:
+            queues.free_slots[queues.free_count[0]] = slot
+            queues.free_count[0] += 1
     else:
         g = packet - copies
-        i = out.signal_ends[g, 0]
-        signal_receive(a, j, i, q.signal_slot[g])
-        out.signal_times[g, 1] = now
-    if emitted(a) > 0:
-        transmit_signals(a, schedule, out, q, now, j)
-    waiting = q.head[j]
+        i = out.signal_ends[g, SENDER]
+        signal_receive(state, j, i, queues.signal_slot[g])
+        out.signal_times[g, RECEIVED] = now
+    if emitted(state) > 0:
+        transmit_signals(state, schedule, out, queues, now, j)
+    waiting = queues.head[j]
     while waiting >= 0:
-        if q.blocked[waiting] == i or q.blocked[waiting] == ANY:
-            q.blocked[waiting] = STALE
-        waiting = q.after[waiting]
+        if queues.blocked[waiting] == i or queues.blocked[waiting] == ANY:
+            queues.blocked[waiting] = STALE
+        waiting = queues.after[waiting]
 
 
-@kernel_helper
-def drain_buffer(a: Any, schedule: Any, truth: Any, out: Any, q: Any, now: float, j: int) -> None:
+@kernel
+def drain_buffer(
+    state: AlgorithmState, schedule: Schedule, truth: GroundTruth, out: RunOutput, queues: Queues, now: float, j: int
+) -> None:
     """Accept every unblocked packet at j, oldest first, and record which waits have become false (needless)."""
     copies = len(schedule.dest)
-    before, waiting = -1, q.head[j]
+    before, waiting = -1, queues.head[j]
     while waiting >= 0:
-        following = q.after[waiting]
-        if q.blocked[waiting] == STALE:
-            blocked_by = find_packet_blocker(a, schedule, q, j, waiting)
+        following = queues.after[waiting]
+        if queues.blocked[waiting] == STALE:
+            blocked_by = find_packet_blocker(state, schedule, queues, j, waiting)
             if blocked_by == READY:
                 if before < 0:
-                    q.head[j] = following
+                    queues.head[j] = following
                 else:
-                    q.after[before] = following
+                    queues.after[before] = following
                 if following < 0:
-                    q.tail[j] = before
-                accept_packet(a, schedule, truth, out, q, now, j, waiting)
-                before, waiting = -1, q.head[j]
+                    queues.tail[j] = before
+                accept_packet(state, schedule, truth, out, queues, now, j, waiting)
+                before, waiting = -1, queues.head[j]  # that may have unblocked an older packet
                 continue
-            q.blocked[waiting] = blocked_by
+            queues.blocked[waiting] = blocked_by
         before, waiting = waiting, following
-    waiting = q.head[j]
-    while truth.kind > 0 and waiting >= 0:
+    waiting = queues.head[j]
+    while truth.kind != NONE and waiting >= 0:
         if waiting < copies and out.free_since[waiting] < 0:
             m = schedule.message[waiting]
-            if is_deliverable(truth, schedule, out.delivered, j, m, q.slot_of[m]):
+            if is_deliverable(truth, schedule, out.delivered, j, m, queues.slot_of[m]):
                 out.free_since[waiting] = now
-        waiting = q.after[waiting]
+        waiting = queues.after[waiting]

@@ -1,17 +1,19 @@
 """The interface between the compiled event loop and the compiled algorithms, dispatched on the type of their state.
 
-An algorithm is a named tuple of arrays (argument `a`), registered with functions that update it in place. `i` (sender)
-and `j` (receiver) are processes from 0, `m` is a message, `c` a copy, and `slot` indexes m's control information. A
-*copy* is a message on its way to one destination, and a *signal* is a control message without application data.
+An algorithm is a named tuple of arrays, registered with functions that update it in place. `i` (sender) and `j`
+(receiver) are processes from 0, `m` is a message, `c` a copy, and `slot` indexes m's control information. A *copy* is a
+message on its way to one destination, and a *signal* is a control message without application data.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeAlias
 
-from precede.checker.support.native.kernels import KernelDispatch
-from .numba_helpers import kernel_helper
+from precede.checker.support.native.kernels import KernelDispatch, kernel
+
+AlgorithmState: TypeAlias = tuple[Any, ...]
+"""The state of any algorithm. Its class selects the functions."""
 
 OPERATIONS = {
     "send": ("schedule", "out", "i", "m", "slot"),
@@ -25,7 +27,7 @@ OPERATIONS = {
     "signal_receive": ("j", "i", "slot"),
     "failed": (),
 }
-"""The functions of an algorithm, and their arguments after the state `a`.
+"""The functions of an algorithm, and their arguments after the state.
 
 - send: store m's control information in `slot`, record each copy's units and bytes, and update i's state.
 - blocker: return READY, or a sender whose next delivery at j may unblock the copy, or ANY if any delivery may.
@@ -39,33 +41,33 @@ READY = -1
 ANY = -3
 
 
-@kernel_helper
-def _no_signals(a: Any) -> int:
+@kernel
+def _no_signals(state: AlgorithmState) -> int:
     return 0
 
 
-@kernel_helper
-def _no_emission(a: Any, e: int) -> tuple[int, int]:
+@kernel
+def _no_emission(state: AlgorithmState, e: int) -> tuple[int, int]:
     return 0, 0
 
 
-@kernel_helper
-def _no_signal_size(a: Any, slot: int) -> tuple[int, int]:
+@kernel
+def _no_signal_size(state: AlgorithmState, slot: int) -> tuple[int, int]:
     return 0, 0
 
 
-@kernel_helper
-def _never_blocked(a: Any, j: int, slot: int) -> int:
+@kernel
+def _never_blocked(state: AlgorithmState, j: int, slot: int) -> int:
     return READY
 
 
-@kernel_helper
-def _ignore_signal(a: Any, j: int, i: int, slot: int) -> None:
+@kernel
+def _ignore_signal(state: AlgorithmState, j: int, i: int, slot: int) -> None:
     pass
 
 
-@kernel_helper
-def _never_fails(a: Any) -> bool:
+@kernel
+def _never_fails(state: AlgorithmState) -> bool:
     return False
 
 
@@ -85,7 +87,7 @@ DISPATCHERS = {name: KernelDispatch(name, parameters) for name, parameters in OP
 def register(state_type: type, **functions: Callable[..., Any]) -> None:
     """Register `functions` as the operations of the algorithm whose state has the type `state_type`."""
     for name, choice in DISPATCHERS.items():
-        choice.functions[state_type] = kernel_helper(functions[name]) if name in functions else DEFAULT_OPERATIONS[name]
+        choice.functions[state_type] = kernel(functions[name]) if name in functions else DEFAULT_OPERATIONS[name]
 
 
 send, blocker, deliver, digest = (DISPATCHERS[name] for name in ("send", "blocker", "deliver", "digest"))

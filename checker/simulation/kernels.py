@@ -68,6 +68,7 @@ def simulate(
     algorithm that sends signals cannot pause.
     """
     algorithm = KERNELS[name]
+    # First guesses with some reserve, since an overflow costs a restart. Buffered messages need slots too.
     slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)
     capacity = 8 * schedule.processes + 64
     signals = schedule.processes * len(schedule.sent) if algorithm.sends_signals else 0
@@ -76,12 +77,12 @@ def simulate(
         extra = {"capacity": capacity} if algorithm.needs_capacity else {}
         state = algorithm.state(schedule, slots, **extra, **parameters)
         out, queues = _allocate_output(schedule, signals, detailed), _allocate_queues(schedule, slots, signals)
-        arguments = (state, schedule, init_ground_truth(truth, schedule, slots), out, queues)
+        tracker = init_ground_truth(truth, schedule, slots)
         before = time.process_time()
-        run_event_loop.prepare(arguments)  # compiles, if need be
+        run_event_loop.prepare((state, schedule, tracker, out, queues))  # compiling is no cost of the algorithm
         begun += time.process_time() - before
         for start, stop in pairwise([0, *pauses, len(schedule.events)]):
-            code = run_event_loop(state, schedule._replace(events=schedule.events[start:stop]), *arguments[2:])
+            code = run_event_loop(state, schedule._replace(events=schedule.events[start:stop]), tracker, out, queues)
             if code != UNDELIVERED:
                 break
             before = time.process_time()
@@ -91,9 +92,12 @@ def simulate(
             return _build_outcome(out, time.process_time() - begun)
         if code == UNDELIVERED:
             raise ModelError(f"{name}: a message was never delivered in a simulation")
-        slots = min(2 * slots, len(schedule.sent)) if code == event_loop.OUT_OF_SLOTS else slots
-        capacity *= 2 if code == event_loop.STATE_OVERFLOW else 1
-        signals *= 2 if code == event_loop.TOO_MANY_SIGNALS else 1
+        if code == event_loop.OUT_OF_SLOTS:
+            slots = min(2 * slots, len(schedule.sent))
+        elif code == event_loop.STATE_OVERFLOW:
+            capacity *= 2
+        else:
+            signals *= 2
 
 
 def most_in_transit(schedule: Schedule) -> int:
@@ -105,38 +109,41 @@ def most_in_transit(schedule: Schedule) -> int:
 
 def _allocate_output(schedule: Schedule, signals: int, detailed: bool) -> RunOutput:
     copies = len(schedule.dest)
-    some = copies if detailed else 0
+    detailed_copies = copies if detailed else 0
     return RunOutput(
-        np.full(copies, -1.0),
-        np.zeros(copies, np.bool_),
-        np.full(copies, -1.0),
-        np.zeros(copies, np.int32),
-        np.zeros(copies, np.int32),
-        np.zeros(some, np.uint64),
-        np.zeros(some, np.int64),
-        np.zeros(SIZE_COMPONENTS, np.int64),
-        np.zeros((signals, 2), np.int32),
-        np.zeros((signals, 2), np.float64),
-        np.zeros((signals, 2), np.int64),
-        np.zeros(1, np.int64),
+        delivered=np.full(copies, -1.0),
+        buffered=np.zeros(copies, np.bool_),
+        free_since=np.full(copies, -1.0),
+        units=np.zeros(copies, np.int32),
+        bytes=np.zeros(copies, np.int32),
+        digest=np.zeros(detailed_copies, np.uint64),
+        order=np.zeros(detailed_copies, np.int64),
+        parts=np.zeros(SIZE_COMPONENTS, np.int64),
+        signal_ends=np.zeros((signals, 2), np.int32),
+        signal_times=np.zeros((signals, 2), np.float64),
+        signal_sizes=np.zeros((signals, 2), np.int64),
+        signals=np.zeros(1, np.int64),
     )
 
 
 def _allocate_queues(schedule: Schedule, slots: int, signals: int) -> Queues:
     n, copies = schedule.processes, len(schedule.dest)
     return Queues(
-        np.full(len(schedule.sent), -1, np.int32),
-        np.zeros(slots, np.int32),
-        np.arange(slots, dtype=np.int32)[::-1].copy(),
-        np.array([slots, 0, 0, 0], np.int64),
-        np.full(n, -1, np.int64),
-        np.full(n, -1, np.int64),
-        np.full(copies + signals, -1, np.int64),
-        np.zeros(copies + signals, np.int16),
-        np.zeros(signals + 1, np.float64),
-        np.zeros(signals + 1, np.int64),
-        np.zeros(signals, np.int32),
-        np.zeros(n * n, np.int64),
+        slot_of=np.full(len(schedule.sent), -1, np.int32),
+        copies_left=np.zeros(slots, np.int32),
+        free_slots=np.arange(slots, dtype=np.int32)[::-1].copy(),
+        free_count=np.array([slots], np.int64),
+        delivered_count=np.zeros(1, np.int64),
+        head=np.full(n, -1, np.int64),
+        tail=np.full(n, -1, np.int64),
+        after=np.full(copies + signals, -1, np.int64),
+        blocked=np.zeros(copies + signals, np.int16),
+        heap_time=np.zeros(signals + 1, np.float64),
+        heap_signal=np.zeros(signals + 1, np.int64),
+        heap_size=np.zeros(1, np.int64),
+        signal_slot=np.zeros(signals, np.int32),
+        on_channel=np.zeros(n * n, np.int64),
+        has_too_many_signals=np.zeros(1, np.bool_),
     )
 
 

@@ -1,16 +1,15 @@
 """Reproducible random numbers: one stream per seed, process and purpose, and delays computed by hashing a counter."""
 
+# mypy: disable-error-code="no-any-return"
+
 from __future__ import annotations
 
 import math
-from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
-from .numba_helpers import kernel_helper
-
-Floats = NDArray[np.float64]
+from precede.checker.support.native.arrays import Floats, Integer, Word
+from precede.checker.support.native.kernels import kernel
 
 INTERVALS, COUNTS, DESTINATIONS, DELAYS, DEPENDENCES = range(5)
 """The purposes that a random stream can have."""
@@ -27,15 +26,15 @@ def make_stream(seed: int, process: int, purpose: int) -> np.random.Generator:
     return np.random.Generator(np.random.Philox(np.random.SeedSequence([seed, process, purpose])))
 
 
-@kernel_helper
-def hash_triple(a: int, b: int, c: int) -> Any:
+@kernel
+def hash_triple(a: int, b: int, c: int) -> Word:
     """Hash three integers to 64 bits, applying the SplitMix64 finaliser after each."""
     x = mix64(np.uint64(0x9E3779B97F4A7C15), np.int64(a))
     return mix64(mix64(x, np.int64(b)), np.int64(c))
 
 
-@kernel_helper
-def mix64(x: Any, y: Any) -> Any:
+@kernel
+def mix64(x: Word, y: Integer) -> Word:
     """Mix the integer `y` into the 64-bit hash `x`."""
     x = (x ^ np.uint64(y)) + np.uint64(0x9E3779B97F4A7C15)
     x = (x ^ (x >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
@@ -43,7 +42,7 @@ def mix64(x: Any, y: Any) -> Any:
     return x ^ (x >> np.uint64(31))
 
 
-@kernel_helper
+@kernel
 def inverse_cdf(u: float, shape: int, mean: float) -> float:
     """Return the `u`-quantile (0 <= u < 1) of the distribution `shape` with the given mean."""
     if shape == EXPONENTIAL:
@@ -55,10 +54,10 @@ def inverse_cdf(u: float, shape: int, mean: float) -> float:
     return mean
 
 
-@kernel_helper
+@kernel
 def draw_extra_delay(seed: int, channel: int, count: int, shape: int, mean: float) -> float:
     """Return the delay of a channel's `count`-th packet that is not in the workload, such as a signal."""
-    u = (hash_triple(seed, channel, count) >> np.uint64(11)) * (1.0 / 9007199254740992.0)
+    u = float(hash_triple(seed, channel, count) >> np.uint64(11)) / (1 << 53)  # a float holds 53 bits exactly
     return inverse_cdf(u, shape, mean)
 
 

@@ -204,7 +204,7 @@ def run_kernel(
         on_progress(index / len(schedule.events))
         if name in VARIABLE_SIZE_KERNELS and index in message_at:
             m = message_at[index]
-            numbers = fmean(_count_state_numbers(state[0], p, n) for p in sample_processes(n, m))
+            numbers = fmean(_count_state_numbers(state.lists, p, n) for p in sample_processes(n, m))
             state_bytes[m] = NUMBER_BYTES * numbers
 
     uses_stand_in = name == "rst" and n > MAX_RST_PROCESSES  # Jang's kernel runs in place of RST's
@@ -225,6 +225,6 @@ def run_kernel(
 
 def _count_state_numbers(lists: Any, p: int, n: int) -> int:
     """Count the numbers in KS's or Jang's state at process `p`: its id, clock, vector, and entries with their ids."""
-    turn = lists.turn[p]
-    entries = int(lists.size[turn, p])
-    return 2 + n + 2 * entries + int.from_bytes(lists.D[turn, p, :entries].tobytes()).bit_count()
+    buffer = lists.current[p]
+    entries = int(lists.size[buffer, p])
+    return 2 + n + 2 * entries + int.from_bytes(lists.D[buffer, p, :entries].tobytes()).bit_count()
