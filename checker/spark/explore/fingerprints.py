@@ -7,7 +7,7 @@ states, packets and their parts; `copies` holds the model's own packets and sign
 lists the events of one process, for semantic order. `search.explicit.tables` defines the tables that the kernels read.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from precede.checker.core.trace.values import encode
+from precede.checker.search.explicit.enabled_actions import SystemConfig
 from precede.checker.search.explicit.state_space import StateSpace
-from precede.checker.search.explicit.tables import Array, mix
+from precede.checker.search.explicit.tables import Array, HeldLists, LocalStates, Packets, Pasts, Sends, Timelines, mix
+from precede.checker.support.native.arrays import Int32s, Integers, Word, Words
 from precede.checker.support.native.kernels import kernel
 from precede.models import Packet, Signal
 from .state_vectors import LocalObjects
@@ -29,12 +31,26 @@ from .state_vectors import LocalObjects
 SEEDS = np.array([0x243F6A8885A308D3, 0x13198A2E03707344], np.uint64)
 """One seed per lane: the first hexadecimal digits of pi's fraction."""
 
+TIMELINE_TAG, SEND_TAG, PAST_TAG, HELD_TAG, LOCAL_TAG, PACKET_TAG = range(1, 7)
+FAULTS_TAG, IN_TRANSIT_TAG, MESSAGE_TAG, TAIL_TAG = range(7, 11)
+FIRST_PROCESS_TAG = 16
+"""Each kind of object starts its hash with a tag, so that objects of different kinds differ even if their parts do not.
+Stored explorations contain fingerprints, so the values must stay."""
+
 
 class Fingerprints(NamedTuple):
     """The fingerprints of entries 0 to size - 1 of one table. Each row of `lanes` is (high lane, low lane)."""
 
     lanes: Array
     size: Array
+
+
+class HistoryFingerprints(NamedTuple):
+    """The fingerprints of the three tables that refer to each other."""
+
+    pasts: Fingerprints
+    sends: Fingerprints
+    timelines: Fingerprints
 
 
 def empty_fingerprints() -> Fingerprints:
@@ -58,24 +74,24 @@ class LocalFingerprints:
         self.locals, self.packets = empty_fingerprints(), empty_fingerprints()
         self.state_texts: list[str] = []
         self._copy_texts: list[str] = []
-        self._seen: tuple[Counter[str], Counter[str]] = (Counter(), Counter())
+        self._seen_states: Counter[str] = Counter()
+        self._seen_copies: Counter[str] = Counter()
 
     def update(self) -> None:
         """Compute the fingerprints of all new entries."""
         space = self.space
         states = space.model.states[len(self.state_texts) :]
-        self._hash_texts(self.states, (value_to_json(state) for state in states), self.state_texts, self._seen[0])
+        self._hash_texts(self.states, map(value_to_json, states), self.state_texts, self._seen_states)
         copies = space.model.copies[len(self._copy_texts) :]
-        self._hash_texts(self.copies, map(packet_to_json, copies), self._copy_texts, self._seen[1])
+        self._hash_texts(self.copies, map(packet_to_json, copies), self._copy_texts, self._seen_copies)
         for table, arrays in (
             (self.pasts, space.pasts), (self.sends, space.sends), (self.timelines, space.timelines),
             (self.held, space.held), (self.locals, space.locals), (self.packets, space.packets),
         ):  # fmt: skip
             reserve_fingerprints(table, int(arrays.size[0]))  # type: ignore[attr-defined]
-        hash_histories(
-            SEEDS, space.pasts, space.sends, space.timelines, space.rules.dest_bits, space.per_process, self.pasts,
-            self.sends, self.timelines,
-        )  # fmt: skip
+        histories = HistoryFingerprints(self.pasts, self.sends, self.timelines)
+        dest_bits = space.rules.dest_bits
+        hash_histories(SEEDS, space.pasts, space.sends, space.timelines, dest_bits, space.per_process, histories)
         hash_locals(SEEDS, space.held, space.locals, self.states, self.pasts, self.sends, self.held, self.locals)
         hash_packets(SEEDS, space.packets, space.protocol.carried, self.copies, self.sends, self.held, self.packets)
 
@@ -119,22 +135,20 @@ def fingerprint_states(
 ) -> Array:
     """Return the fingerprints (k, 2) of state vectors (k, width), given the driver's or a worker's local objects."""
     hashes = np.zeros((len(rows), 2), np.uint64)
-    system = space.system
     hash_state_vectors(
-        SEEDS, rows, len(rows), system.processes, system.head, system.queued, space.packets.channel,
-        local_hashes.lanes, packet_hashes.lanes, hashes,
-    )  # fmt: skip
+        SEEDS, rows, space.system, space.packets.channel, local_hashes.lanes, packet_hashes.lanes, hashes
+    )
     return hashes
 
 
 @kernel
-def mix_fingerprint(hash, lanes, entry):
+def mix_fingerprint(hash: Word, lanes: Words, entry: int) -> Word:
     """Mix both lanes of an entry's fingerprint into `hash`."""
     return mix(mix(hash, lanes[entry, 0]), lanes[entry, 1])
 
 
 @kernel
-def hash_message_set(seed, words, per_process):
+def hash_message_set(seed: Word, words: Words, per_process: int) -> Word:
     """Hash a set of messages by sender and number, because their bit positions depend on the bounds."""
     total = np.uint64(0)
     for word in range(len(words)):
@@ -142,74 +156,106 @@ def hash_message_set(seed, words, per_process):
         slot = 64 * word
         while rest != np.uint64(0):
             if rest & np.uint64(1) != np.uint64(0):
-                total += mix(mix(mix(seed, 9), slot // per_process), slot % per_process)
+                total += mix(mix(mix(seed, MESSAGE_TAG), slot // per_process), slot % per_process)
             rest >>= np.uint64(1)
             slot += 1
     return total
 
 
 @kernel
-def hash_histories(seeds, pasts, sends, timelines, dest_bits, per_process, past_hashes, send_hashes, timeline_hashes):
+def hash_histories(
+    seeds: Words,
+    pasts: Pasts,
+    sends: Sends,
+    timelines: Timelines,
+    dest_bits: Integers,
+    per_process: int,
+    hashes: HistoryFingerprints,
+) -> None:
     """Fingerprint new causal pasts, sends and timelines. Each entry refers only to entries interned before it, so the
     loop continues with whichever table's next entry has all its parts hashed."""
-    moved = True
-    while moved:
-        moved = False
-        while timeline_hashes.size[0] < timelines.size[0]:
-            new = timeline_hashes.size[0]
-            if new > 0 and timelines.event[new] >= send_hashes.size[0]:
-                break
-            for lane in range(2):
-                hash = mix(seeds[lane], 1)
-                if new > 0:
-                    hash = mix_fingerprint(hash, timeline_hashes.lanes, timelines.earlier[new])
-                    hash = mix_fingerprint(hash, send_hashes.lanes, timelines.event[new])
-                    hash = mix(mix(hash, timelines.delivery[new]), timelines.depends[new])
-                timeline_hashes.lanes[new, lane] = hash
-            timeline_hashes.size[0] = new + 1
-            moved = True
-        while send_hashes.size[0] < sends.size[0]:
-            new = send_hashes.size[0]
-            if new > 0 and sends.past[new] >= past_hashes.size[0]:
-                break
-            for lane in range(2):
-                hash = mix(seeds[lane], 2)
-                if new > 0:
-                    hash = mix_fingerprint(hash, past_hashes.lanes, sends.past[new])
-                    hash = mix(mix(hash, dest_bits[sends.dests[new]]), sends.depends[new])
-                    hash = mix(mix(mix(hash, sends.earlier[new]), sends.sender[new]), sends.number[new])
-                send_hashes.lanes[new, lane] = hash
-            send_hashes.size[0] = new + 1
-            moved = True
-        while past_hashes.size[0] < pasts.size[0]:
-            new = past_hashes.size[0]
-            ready = pasts.timeline[new] < timeline_hashes.size[0]
-            for process in range(pasts.newest.shape[1]):
-                ready = ready and pasts.newest[new, process] < send_hashes.size[0]
-            if not ready:
-                break
-            for lane in range(2):
-                hash = mix(mix(seeds[lane], 3), pasts.owner[new])
-                hash = mix_fingerprint(hash, timeline_hashes.lanes, pasts.timeline[new])
-                for process in range(pasts.newest.shape[1]):
-                    hash = mix_fingerprint(hash, send_hashes.lanes, pasts.newest[new, process])
-                past_hashes.lanes[new, lane] = mix(hash, hash_message_set(seeds[lane], pasts.own[new], per_process))
-            past_hashes.size[0] = new + 1
-            moved = True
+    while (
+        hash_next_timeline(seeds, timelines, hashes)
+        or hash_next_send(seeds, sends, dest_bits, hashes)
+        or hash_next_past(seeds, pasts, per_process, hashes)
+    ):
+        pass
 
 
 @kernel
-def mix_list(hash, lanes, items):
+def hash_next_timeline(seeds: Words, timelines: Timelines, hashes: HistoryFingerprints) -> bool:
+    """Fingerprint one more timeline, and return whether that was possible. Entry 0 is the empty timeline."""
+    new = hashes.timelines.size[0]
+    if new >= timelines.size[0] or (new > 0 and timelines.event[new] >= hashes.sends.size[0]):
+        return False
+    for lane in range(2):
+        hash = mix(seeds[lane], TIMELINE_TAG)
+        if new > 0:
+            hash = mix_fingerprint(hash, hashes.timelines.lanes, timelines.earlier[new])
+            hash = mix_fingerprint(hash, hashes.sends.lanes, timelines.event[new])
+            hash = mix(mix(hash, timelines.delivery[new]), timelines.depends[new])
+        hashes.timelines.lanes[new, lane] = hash
+    hashes.timelines.size[0] += 1
+    return True
+
+
+@kernel
+def hash_next_send(seeds: Words, sends: Sends, dest_bits: Integers, hashes: HistoryFingerprints) -> bool:
+    """Fingerprint one more send, and return whether that was possible. Entry 0 means "no send"."""
+    new = hashes.sends.size[0]
+    if new >= sends.size[0] or (new > 0 and sends.past[new] >= hashes.pasts.size[0]):
+        return False
+    for lane in range(2):
+        hash = mix(seeds[lane], SEND_TAG)
+        if new > 0:
+            hash = mix_fingerprint(hash, hashes.pasts.lanes, sends.past[new])
+            hash = mix(mix(hash, dest_bits[sends.dests[new]]), sends.depends[new])
+            hash = mix(mix(mix(hash, sends.earlier[new]), sends.sender[new]), sends.number[new])
+        hashes.sends.lanes[new, lane] = hash
+    hashes.sends.size[0] += 1
+    return True
+
+
+@kernel
+def hash_next_past(seeds: Words, pasts: Pasts, per_process: int, hashes: HistoryFingerprints) -> bool:
+    """Fingerprint one more causal past, and return whether that was possible."""
+    new = hashes.pasts.size[0]
+    if new >= pasts.size[0] or pasts.timeline[new] >= hashes.timelines.size[0]:
+        return False
+    for send in pasts.newest[new]:
+        if send >= hashes.sends.size[0]:
+            return False
+    for lane in range(2):
+        hash = mix(mix(seeds[lane], PAST_TAG), pasts.owner[new])
+        hash = mix_fingerprint(hash, hashes.timelines.lanes, pasts.timeline[new])
+        for send in pasts.newest[new]:
+            hash = mix_fingerprint(hash, hashes.sends.lanes, send)
+        hashes.pasts.lanes[new, lane] = mix(hash, hash_message_set(seeds[lane], pasts.own[new], per_process))
+    hashes.pasts.size[0] += 1
+    return True
+
+
+@kernel
+def mix_list(hash: Word, lanes: Words, items: int) -> Word:
     """Mix the fingerprint of a list of held messages into `hash`; a negative number is a tail (`protocol_tables`)."""
-    return mix_fingerprint(hash if items >= 0 else mix(hash, 10), lanes, abs(items))
+    return mix_fingerprint(hash if items >= 0 else mix(hash, TAIL_TAG), lanes, abs(items))
 
 
 @kernel
-def hash_locals(seeds, held, locals, state_hashes, past_hashes, send_hashes, held_hashes, local_hashes):
+def hash_locals(
+    seeds: Words,
+    held: HeldLists,
+    locals: LocalStates,
+    state_hashes: Fingerprints,
+    past_hashes: Fingerprints,
+    send_hashes: Fingerprints,
+    held_hashes: Fingerprints,
+    local_hashes: Fingerprints,
+) -> None:
     """Fingerprint new lists of held messages, then new local states."""
     for new in range(held_hashes.size[0], held.size[0]):
         for lane in range(2):
-            hash = mix(seeds[lane], 4)
+            hash = mix(seeds[lane], HELD_TAG)
             if new > 0:
                 event = held.event[new]
                 hash = mix_fingerprint(hash, send_hashes.lanes, event) if event > 0 else mix(hash, -event)
@@ -218,7 +264,7 @@ def hash_locals(seeds, held, locals, state_hashes, past_hashes, send_hashes, hel
     held_hashes.size[0] = held.size[0]
     for new in range(local_hashes.size[0], locals.size[0]):
         for lane in range(2):
-            hash = mix_fingerprint(mix(seeds[lane], 5), state_hashes.lanes, locals.model[new])
+            hash = mix_fingerprint(mix(seeds[lane], LOCAL_TAG), state_hashes.lanes, locals.model[new])
             hash = mix_fingerprint(hash, past_hashes.lanes, locals.past[new])
             hash = mix_list(hash, held_hashes.lanes, locals.held[new])
             local_hashes.lanes[new, lane] = mix(hash, locals.earlier[new])
@@ -226,11 +272,19 @@ def hash_locals(seeds, held, locals, state_hashes, past_hashes, send_hashes, hel
 
 
 @kernel
-def hash_packets(seeds, packets, carried, copy_hashes, send_hashes, held_hashes, packet_hashes):
+def hash_packets(
+    seeds: Words,
+    packets: Packets,
+    carried: Int32s,
+    copy_hashes: Fingerprints,
+    send_hashes: Fingerprints,
+    held_hashes: Fingerprints,
+    packet_hashes: Fingerprints,
+) -> None:
     """Fingerprint new packets and signals. Entry 0 means "no packet"."""
     for new in range(packet_hashes.size[0], packets.size[0]):
         for lane in range(2):
-            hash = mix(seeds[lane], 6)
+            hash = mix(seeds[lane], PACKET_TAG)
             if new > 0:
                 hash = mix_fingerprint(hash, copy_hashes.lanes, packets.copy[new])
                 hash = mix_fingerprint(hash, send_hashes.lanes, packets.event[new])
@@ -241,25 +295,34 @@ def hash_packets(seeds, packets, carried, copy_hashes, send_hashes, held_hashes,
 
 
 @kernel
-def hash_state_vectors(seeds, rows, count, processes, head, queued, channels, local_hashes, packet_hashes, out):
-    """Write the fingerprints of the first `count` state vectors into `out` (count, 2). If channels are ordered
-    (`queued`), each packet is hashed with its position in its channel."""
-    for index in range(count):
+def hash_state_vectors(
+    seeds: Words,
+    rows: Int32s,
+    system: SystemConfig,
+    channels: Integers,
+    local_hashes: Words,
+    packet_hashes: Words,
+    out: Words,
+) -> None:
+    """Write the fingerprints of state vectors into `out` (len(rows), 2). If channels are ordered (`system.queued`),
+    each packet is hashed with its position in its channel, which `channels` gives by packet."""
+    processes, head = system.processes, system.head
+    for index in range(len(rows)):
         row = rows[index]
         for lane in range(2):
             total = np.uint64(0)
             for process in range(processes):
-                total += mix_fingerprint(mix(seeds[lane], 16 + process), local_hashes, row[process])
+                total += mix_fingerprint(mix(seeds[lane], FIRST_PROCESS_TAG + process), local_hashes, row[process])
             if head > processes:
-                total += mix(mix(seeds[lane], 7), row[processes])
+                total += mix(mix(seeds[lane], FAULTS_TAG), row[processes])
             position = 0
             for item in range(head, len(row)):
                 packet = row[item]
                 if packet == 0:
                     break
-                if queued and item > head and channels[row[item - 1]] == channels[packet]:
+                if system.queued and item > head and channels[row[item - 1]] == channels[packet]:
                     position += 1
                 else:
                     position = 0
-                total += mix_fingerprint(mix(mix(seeds[lane], 8), position), packet_hashes, packet)
+                total += mix_fingerprint(mix(mix(seeds[lane], IN_TRANSIT_TAG), position), packet_hashes, packet)
             out[index, lane] = mix(seeds[lane], total)

@@ -8,8 +8,6 @@ A model may offer several *alternative* steps for one event; they form a linked 
 array `following`.
 """
 
-# mypy: disable-error-code="no-untyped-def"
-
 from __future__ import annotations
 
 from collections.abc import Iterable
@@ -26,7 +24,8 @@ from precede.checker.search.explicit.local_steps import WAITS_NEEDLESSLY
 from precede.checker.search.explicit.protocol_tables import OPTIONAL
 from precede.checker.search.explicit.speculative_calls import without_queries
 from precede.checker.search.explicit.state_space import StateSpace
-from precede.checker.search.explicit.tables import CRASHED_ID, Array
+from precede.checker.search.explicit.tables import CRASHED_ID, Array, HeldLists, LocalStates, Pasts, Sends
+from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import kernel
 from precede.models import Packet
 from ..storage import write_table
@@ -154,9 +153,10 @@ class LocalTableWriter:
         space = self.space
         index, step, alternative = expand_alternatives(first, space.steps.alternative)
         has_step = step >= 0
-        safe = np.where(has_step, step, 0)
+        safe = np.where(has_step, step, 0)  # a valid index everywhere; what is read for a missing step is masked
+        waits_needlessly = step == WAITS_NEEDLESSLY
         outcomes = ["step", "waits", "waits needlessly"] if event == "receive" else ["step", "disabled", "disabled"]
-        outcome = pa.array(outcomes).take(np.where(has_step, 0, 1 + (step == WAITS_NEEDLESSLY)))
+        outcome = pa.array(outcomes).take(np.select([has_step, waits_needlessly], [0, 2], default=1))
         lengths = np.where(has_step, space.steps.length[safe], 0)
         offsets = np.concatenate([[0], np.cumsum(lengths)]).astype(np.int32)
         items = np.repeat(space.steps.first[safe] - offsets[:-1], lengths) + np.arange(offsets[-1])
@@ -171,7 +171,8 @@ class LocalTableWriter:
         if event == "fault":  # leave out the packets that a crash may cut off, which are negated
             offsets = np.concatenate([[0], np.cumsum(transmitted > 0)])[offsets].astype(np.int32)
             transmitted = transmitted[transmitted > 0]
-        flags = np.where(has_step, space.steps.flags[safe] & ~OPTIONAL, (step == WAITS_NEEDLESSLY) * NEEDLESS_DELAY)
+        flags = np.where(has_step, space.steps.flags[safe] & ~OPTIONAL, 0)
+        flags[waits_needlessly] = NEEDLESS_DELAY
         columns = [
             before[index], kinds, packets[index] if packets is not None else pa.nulls(len(step), pa.int32()),
             dests, alternative, outcome, pa.array(space.steps.next[safe], mask=~has_step),
@@ -202,7 +203,7 @@ def expand_alternatives(first: Array, following: Array) -> tuple[Array, Array, A
 
 
 @kernel
-def count_alternatives(first, following):
+def count_alternatives(first: Int32s, following: Int32s) -> int:
     """Return the number of rows that `list_alternatives` writes."""
     total = 0
     for index in range(len(first)):
@@ -215,7 +216,7 @@ def count_alternatives(first, following):
 
 
 @kernel
-def list_alternatives(first, following, indices, steps, positions):
+def list_alternatives(first: Int32s, following: Int32s, indices: Int32s, steps: Int32s, positions: Int32s) -> None:
     """Write one row for each alternative of each first step. A negative first step gets a single row."""
     new = 0
     for index in range(len(first)):
@@ -231,7 +232,7 @@ def list_alternatives(first, following, indices, steps, positions):
 
 
 @kernel
-def popcount(word):
+def popcount(word: Word) -> int:
     """Count the set bits of a word."""
     count = 0
     while word != np.uint64(0):
@@ -241,18 +242,23 @@ def popcount(word):
 
 
 @kernel
-def count_local_messages(begin, end, pasts, sends, held, locals, counts):
+def count_local_messages(
+    begin: int, end: int, pasts: Pasts, sends: Sends, held: HeldLists, locals: LocalStates, counts: Int32s
+) -> None:
     """Count each local state's delivered messages, held messages, and required (message, destination) pairs."""
     for local in range(begin, end):
         past = locals.past[local]
+        delivered = held_count = required = 0
         for word in range(pasts.own.shape[1]):
-            counts[local - begin, 0] += popcount(pasts.own[past, word])
+            delivered += popcount(pasts.own[past, word])
         item = locals.held[local]
         while item > 0:
-            counts[local - begin, 1] += 1
+            held_count += 1
             item = held.rest[item]
         for destination in range(pasts.newest.shape[1]):
             there = past_of_deliveries(pasts, sends, past, destination)
             for word in range(pasts.own.shape[1]):
                 settled = pasts.cover[past, destination, word] | pasts.own[there, word]
-                counts[local - begin, 2] += popcount(pasts.known[past, destination, word] & ~settled)
+                required += popcount(pasts.known[past, destination, word] & ~settled)
+        row = counts[local - begin]
+        row[0], row[1], row[2] = delivered, held_count, required

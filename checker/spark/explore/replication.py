@@ -8,8 +8,6 @@ The *expansion kernels* are the compiled functions that compute successors. A mo
 receipt; they form a linked list, which is stored by its *first step*.
 """
 
-# mypy: disable-error-code="no-untyped-def"
-
 from __future__ import annotations
 
 from typing import Any, NamedTuple
@@ -30,6 +28,7 @@ from precede.checker.search.explicit.tables import (
     rehash,
     reserve_map,
 )
+from precede.checker.support.native.arrays import Int32s, Int64s, Integers
 from precede.checker.support.native.kernels import kernel
 from precede.checker.support.version import TOOL
 from ..cluster_diagnostics import check_version
@@ -85,7 +84,7 @@ class UpdateBuilder:
         self.space = space
         self.fingerprints = fingerprints
         self._sizes = dict.fromkeys(REPLICATED_FIELDS, 0)
-        self._fingerprints_sent = (0, 0)
+        self._locals_sent = self._packets_sent = 0
 
     def next_update(self, pairs: Array, expanded: Array, reached: tuple[Array, Array]) -> Update:
         """Return the next update. Since the previous one, the driver computed the receive steps of `pairs` (local
@@ -103,15 +102,19 @@ class UpdateBuilder:
         first_steps = np.zeros(len(pairs), np.int32)
         look_up_steps(space.known_steps.keys, space.known_steps.values, pairs, first_steps)
         self.fingerprints.update()
-        first, second = self._fingerprints_sent
-        self._fingerprints_sent = int(self.fingerprints.locals.size[0]), int(self.fingerprints.packets.size[0])
-        return Update(
-            columns, pairs, first_steps, changed,
-            {field: getattr(space.locals, field)[changed] for field in MUTABLE_FIELDS},
-            self.fingerprints.locals.lanes[first : self._fingerprints_sent[0]].copy(),
-            self.fingerprints.packets.lanes[second : self._fingerprints_sent[1]].copy(),
-            reached,
-        )  # fmt: skip
+        locals_, packets = self.fingerprints.locals, self.fingerprints.packets
+        update = Update(
+            columns=columns,
+            pairs=pairs,
+            first_steps=first_steps,
+            changed=changed,
+            changes={field: getattr(space.locals, field)[changed] for field in MUTABLE_FIELDS},
+            local_fingerprints=locals_.lanes[self._locals_sent : locals_.size[0]].copy(),
+            packet_fingerprints=packets.lanes[self._packets_sent : packets.size[0]].copy(),
+            reached=reached,
+        )
+        self._locals_sent, self._packets_sent = int(locals_.size[0]), int(packets.size[0])
+        return update
 
 
 class Replica(Storage):
@@ -214,14 +217,14 @@ def write_or_resize(array: Array, begin: int, column: Array) -> None:
 
 
 @kernel
-def look_up_steps(keys, values, pairs, found):
+def look_up_steps(keys: Int64s, values: Int32s, pairs: Integers, found: Int32s) -> None:
     """Write the first step of each (local state, packet) pair into `found`. Every pair must be in the map."""
     for index in range(len(pairs)):
         found[index] = values[find_slot(keys, pair_key(pairs[index, 0], pairs[index, 1]))]
 
 
 @kernel
-def insert_steps(keys, values, pairs, first_steps):
+def insert_steps(keys: Int64s, values: Int32s, pairs: Integers, first_steps: Int32s) -> None:
     """Insert the first step of each (local state, packet) pair into a hash map that has enough capacity."""
     for index in range(len(pairs)):
         key = pair_key(pairs[index, 0], pairs[index, 1])

@@ -10,7 +10,7 @@ states at one depth of the breadth-first search. A *survey* reports its violatio
 to compute.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ import numpy as np
 import pyarrow as pa
 
 from precede.checker.search.explicit.tables import Array, mix
+from precede.checker.support.native.arrays import Int32s, Int64s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from ..storage import StoragePath
 from .fingerprints import fingerprint_states
@@ -39,6 +40,12 @@ LOCALS_PER_CACHE_LINE = 16
 
 NEW, EARLIER = 1, -1
 """The sign of a record's length."""
+
+START, COUNT = range(2)
+"""The columns that `merge_records` writes for each distinct record. They are adjacent to share a cache line."""
+
+PREFETCH_DISTANCE = 64
+"""How many numbers ahead `merge_records` starts to load hash slots, which are rarely in the cache."""
 
 
 class WriteCounts(NamedTuple):
@@ -77,7 +84,8 @@ class Expansion:
             records = np.empty(rows.size + len(rows), np.int32)
             ends = np.zeros(self.parts, np.int64)
             processes = objects.processes if self.by_newest else 0
-            pack_records(rows, objects.system.head, processes, sign, np.empty((len(rows), 2), np.int32), ends, records)
+            parts, lengths = np.empty((2, len(rows)), np.int32)
+            pack_records(rows, objects.system.head, processes, sign, parts, lengths, ends, records)
             for block, (begin, end) in zip(blocks, pairwise([0, *ends.tolist()]), strict=True):
                 block.extend(records[begin:end].data.cast("B") if end > begin else b"")
             if sum(map(len, blocks)) >= BYTES_AT_ONCE:
@@ -126,14 +134,14 @@ def distinct_records(records: Array) -> tuple[Array, Array]:
     """Return the offset of the first occurrence of each new state in `records`, and how often it occurs."""
     count = count_records(records)
     table = np.zeros(1 << (count * 5 // 4).bit_length(), np.int32)
-    found = np.empty((count, 2), np.int64)
-    found = found[: merge_records(records, table, found)]
-    is_new = found[:, 1] > 0
-    return found[:, 0][is_new], found[:, 1][is_new]
+    distinct = np.empty((count, 2), np.int64)
+    distinct = distinct[: merge_records(records, table, distinct)]
+    is_new = distinct[:, COUNT] > 0
+    return distinct[is_new, START], distinct[is_new, COUNT]
 
 
 @inlined
-def hash_numbers(numbers, begin, end):
+def hash_numbers(numbers: Int32s, begin: int, end: int) -> Word:
     """Hash `numbers[begin:end]`. The upper half selects the partition, and the lower half a hash table slot."""
     hash = np.uint64(0)
     for index in range(begin, end):
@@ -141,37 +149,50 @@ def hash_numbers(numbers, begin, end):
     return mix(hash, hash >> np.uint64(32))
 
 
+@inlined
+def choose_partition(row: Int32s, length: int, processes: int, partitions: int) -> int:
+    """Return the partition of the state vector `row[:length]`.
+
+    The newest of the first `processes` local states selects it; if `processes` is 0, the whole vector does.
+    """
+    if processes > 0:
+        newest = 0
+        for process in range(processes):
+            newest = max(newest, row[process])
+        hash = mix(np.uint64(1), newest // LOCALS_PER_CACHE_LINE)
+    else:
+        hash = hash_numbers(row, 0, length)
+    upper_half = hash >> np.uint64(32)
+    return int(np.int64((upper_half * np.uint64(partitions)) >> np.uint64(32)))  # scaling avoids a division
+
+
 @kernel
-def pack_records(rows, head, processes, sign, scratch, ends, records):
+def pack_records(
+    rows: Int32s, head: int, processes: int, sign: int, parts: Int32s, lengths: Int32s, ends: Int64s, records: Int32s
+) -> None:
     """Write state vectors as records, by partition. `ends` (initially zeros) receives the end of each partition.
 
-    The newest of the first `processes` local states selects the partition; if `processes` is 0, the whole vector does.
+    This is a counting sort. Between its passes, `parts` and `lengths` keep the partition and the length of each vector.
     """
     for index in range(len(rows)):
         length = head
         while length < rows.shape[1] and rows[index, length] != 0:
             length += 1
-        newest = 0
-        for process in range(processes):
-            newest = max(newest, rows[index, process])
-        hash = mix(np.uint64(1), newest // LOCALS_PER_CACHE_LINE) if processes else hash_numbers(rows[index], 0, length)
-        upper = hash >> np.uint64(32)
-        chosen = np.int64((upper * np.uint64(len(ends))) >> np.uint64(32))
-        scratch[index, 0], scratch[index, 1] = chosen, length
-        ends[chosen] += length + 1
+        parts[index], lengths[index] = choose_partition(rows[index], length, processes, len(ends)), length
+        ends[parts[index]] += length + 1
     begin = 0
     for part in range(len(ends)):
         ends[part], begin = begin, begin + ends[part]
     for index in range(len(rows)):
-        begin, length = ends[scratch[index, 0]], scratch[index, 1]
+        begin, length = ends[parts[index]], lengths[index]
         records[begin] = sign * length
         for item in range(length):
             records[begin + 1 + item] = rows[index, item]
-        ends[scratch[index, 0]] = begin + length + 1
+        ends[parts[index]] = begin + length + 1
 
 
 @kernel
-def count_records(records):
+def count_records(records: Int32s) -> int:
     """Count the records in a block."""
     count = start = 0
     while start < len(records):
@@ -180,43 +201,57 @@ def count_records(records):
     return count
 
 
-@kernel
-def merge_records(records, table, found):
-    """Write the start of each distinct record and its count (0 for an earlier state) into `found`; return how many.
+@inlined
+def find_home_slot(records: Int32s, start: int, table: Int32s) -> int:
+    """Return the slot of `table` at which the search for the record at `start` begins."""
+    hash = hash_numbers(records, start + 1, start + 1 + abs(records[start]))
+    return int(np.int64(hash & np.uint64(len(table) - 1)))
 
-    `table` is a zeroed hash table whose length is a power of two greater than the number of records.
+
+@inlined
+def have_same_state(records: Int32s, start: int, other_start: int) -> bool:
+    """Return whether two records hold the same state vector, whatever their signs."""
+    item = abs(records[start])
+    if abs(records[other_start]) != item:
+        return False
+    while item > 0 and records[other_start + item] == records[start + item]:
+        item -= 1
+    return item == 0
+
+
+@kernel
+def merge_records(records: Int32s, table: Int32s, distinct: Int64s) -> int:
+    """Write the start of each distinct record and its count (0 for an earlier state) into `distinct`; return how many.
+
+    `table` is a zeroed hash table whose length is a power of two greater than the number of records. A used slot holds
+    an index into `distinct`, plus 1.
     """
-    mask = len(table) - 1
     size = start = ahead = 0
     while start < len(records):
-        while ahead < min(start + 64, len(records)):
-            end = ahead + 1 + abs(records[ahead])
-            prefetch(table, np.int64(hash_numbers(records, ahead + 1, end) & np.uint64(mask)))
-            ahead = end
-        length = abs(records[start])
-        slot = np.int64(hash_numbers(records, start + 1, start + 1 + length) & np.uint64(mask))
-        while table[slot] != 0:
-            other = found[table[slot] - 1, 0]
-            item = length if abs(records[other]) == length else -1
-            while item > 0 and records[other + item] == records[start + item]:
-                item -= 1
-            if item == 0:
-                break
-            slot = (slot + 1) & mask
-        if table[slot] == 0:
-            found[size, 0], found[size, 1] = start, 1
+        while ahead < min(start + PREFETCH_DISTANCE, len(records)):
+            prefetch(table, find_home_slot(records, ahead, table))
+            ahead += abs(records[ahead]) + 1
+        slot = find_home_slot(records, start, table)
+        while table[slot] != 0 and not have_same_state(records, start, distinct[table[slot] - 1, START]):
+            slot = (slot + 1) & (len(table) - 1)
+        is_first = table[slot] == 0
+        if is_first:
+            distinct[size, START] = start
             size += 1
             table[slot] = size
-        elif found[table[slot] - 1, 1] > 0:
-            found[table[slot] - 1, 1] += 1
+        entry = distinct[table[slot] - 1]
         if records[start] < 0:
-            found[table[slot] - 1, 1] = 0
-        start += length + 1
+            entry[COUNT] = 0
+        elif is_first:
+            entry[COUNT] = 1
+        elif entry[COUNT] > 0:  # a state of an earlier level keeps its 0
+            entry[COUNT] += 1
+        start += abs(records[start]) + 1
     return size
 
 
 @kernel
-def unpack_records(records, starts, rows):
+def unpack_records(records: Int32s, starts: Int64s, rows: Int32s) -> None:
     """Write the records that begin at `starts` into zero-initialised state vectors."""
     for index in range(len(starts)):
         for item in range(records[starts[index]]):

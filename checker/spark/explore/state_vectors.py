@@ -4,8 +4,6 @@ A state vector holds each process's local state number, then any fault counts, a
 the packets in transit, padded with zeros.
 """
 
-# mypy: disable-error-code="no-untyped-def"
-
 from __future__ import annotations
 
 from typing import Protocol
@@ -16,6 +14,7 @@ import pyarrow as pa
 from precede.checker.search.explicit.enabled_actions import SystemConfig
 from precede.checker.search.explicit.tables import Array, LocalStates, Packets, Pasts
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.native.arrays import Int32s, Integers
 from precede.checker.support.native.kernels import kernel
 
 
@@ -48,11 +47,11 @@ def batch_to_vectors(batch: pa.RecordBatch, objects: LocalObjects, width: int) -
 
 def are_ids_valid(locals_: Array, packets: Array, faults: Array, objects: LocalObjects) -> bool:
     """Return whether all local states exist at the right process, all packets exist, and no fault count is negative."""
-    sizes = int(objects.locals.size[0]), int(objects.packets.size[0])
-    if len(locals_) and not (locals_.min() >= 0 and locals_.max() < sizes[0]):
+    local_count, packet_count = int(objects.locals.size[0]), int(objects.packets.size[0])
+    if len(locals_) and not (locals_.min() >= 0 and locals_.max() < local_count):
         return False
     owners = objects.pasts.owner[objects.locals.past[locals_]].reshape(-1, objects.processes)
-    if len(packets) and not (packets.min() > 0 and packets.max() < sizes[1]):
+    if len(packets) and not (packets.min() > 0 and packets.max() < packet_count):
         return False
     return bool((owners == np.arange(objects.processes)).all() and (faults >= 0).all())
 
@@ -78,8 +77,10 @@ def vectors_to_batch(rows: Array, fingerprints: Array, objects: LocalObjects) ->
 
 
 @kernel
-def fill_vectors(rows, locals_, faults, packets, lengths, n, head):
-    """Write states into zero-initialised state vectors."""
+def fill_vectors(
+    rows: Int32s, locals_: Int32s, faults: Int32s, packets: Int32s, lengths: Integers, n: int, head: int
+) -> None:
+    """Write states of `n` processes into zero-initialised state vectors. State i has `lengths[i]` of the `packets`."""
     begin = 0
     for index in range(len(rows)):
         for process in range(n):
