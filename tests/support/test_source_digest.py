@@ -1,8 +1,7 @@
-"""Tests of the digest under which a kernel is cached: it changes with the code, and with nothing else."""
+"""Tests of the digest under which a kernel is cached: it changes with everything that the native code depends on."""
 
 from __future__ import annotations
 
-import re
 import runpy
 import shutil
 from pathlib import Path
@@ -10,96 +9,51 @@ from typing import Any
 
 import pytest
 
-from precede.checker.support.native import compiler, ir_builder, runtime, source_digest, translator
-from precede.checker.support.native import kernels as compiled
+from precede.checker.support.native import compiler, ir_builder, llvm_backend, source_digest, translator
+from precede.checker.support.native.kernels import kernel
+from precede.checker.support.native.runtime import marshal_arguments
 
-OFFSET = 1
-
-
-@compiled.kernel
-def shifted(values: Any) -> Any:
-    return values[0] + OFFSET
+CALLEE = "def shifted(number):\n    return number + OFFSET\n"
+CALLER = "def calls_shifted(number):\n    return shifted(number)\n\ndef other(number):\n    return number\n"
 
 
-@compiled.kernel
-def other(values: Any) -> Any:
-    return values[0]
-
-
-@compiled.kernel
-def calls_shifted(values: Any) -> Any:
-    return shifted(values)
-
-
-def source_digests() -> list[str]:
-    kinds = runtime.marshal_arguments((1,))[0]
-    for known in (source_digest.referenced_values, source_digest._digest_input):
-        known.cache_clear()
-    return [source_digest.build_symbol_name(kernel, kinds) for kernel in (shifted, calls_shifted, other)]
-
-
-def test_an_edit_changes_only_the_digests_of_a_kernel_and_its_callers(monkeypatch: pytest.MonkeyPatch) -> None:
-    before = source_digests()
-    monkeypatch.setitem(globals(), "OFFSET", 2)
-    assert [new != old for new, old in zip(source_digests(), before, strict=True)] == [True, True, False]
-    monkeypatch.undo()
-    assert source_digests() == before
-    monkeypatch.setattr(other, "source", [line.replace("values[0]", "values[1]") for line in other.source])
-    assert [new != old for new, old in zip(source_digests(), before, strict=True)] == [False, False, True]
-
-
-DOCUMENTED = '''"""A module."""
-# A comment's "quote" (
-def scaled(values):  # another
-    r"""A docstring with a ' and a (.
-
-class is a word at the start of this line.
-"""  # and a comment
-
-    # On a line of its own.
-    return values[0] * 2
-
-SIZE = 3
-"""Documents SIZE."""
-'''
-
-
-def digest_of(source: str, folder: Path) -> str:
-    file = folder / f"{len(list(folder.iterdir()))}.py"
-    file.write_text(source)
-    return source_digest.build_symbol_name(compiled.kernel(runpy.run_path(str(file))["scaled"]), ())
-
-
-def test_docstrings_and_comments_do_not_change_a_digest(tmp_path: Path) -> None:
-    documented = digest_of(DOCUMENTED, tmp_path)
-    assert documented == digest_of("def scaled(values):\n    return values[0] * 2\nSIZE = 3\n", tmp_path)
-    assert documented != digest_of(DOCUMENTED.replace("* 2", "* 3"), tmp_path)
-
-
-@pytest.mark.parametrize("module", [compiler, translator, ir_builder])
-def test_only_the_code_of_the_compiler_is_in_a_digest(module: Any, tmp_path: Path, monkeypatch: Any) -> None:
-    file, original = Path(module.__file__), source_digest._compiler_source()
-    shutil.copytree(file.parent, tmp_path, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
-    monkeypatch.setattr(source_digest, "__file__", str(tmp_path / "source_digest.py"))
-    source = file.read_text()
-    reworded = re.sub(r'\n( *)"""(?=\w)', r'\n\1# New.\n\1"""New. ', source)
-    for text, is_equal in ((reworded, True), (source.replace("FLOAT", "INT"), False)):
-        assert text != source
-        (tmp_path / file.name).write_text(text)
-        assert (source_digest._compiler_source.__wrapped__() == original) == is_equal
+def list_names(folder: Path, callee: str = CALLEE, caller: str = CALLER, offset: int = 1) -> list[str]:
+    """Define three kernels in two new files, and return their symbol names: the callee, its caller, and another."""
+    folder.mkdir()
+    (folder / "callee.py").write_text(callee)
+    (folder / "caller.py").write_text(caller)
+    shifted = kernel(runpy.run_path(str(folder / "callee.py"), {"OFFSET": offset})["shifted"])
+    functions = runpy.run_path(str(folder / "caller.py"), {"shifted": shifted})
+    defined: list[Any] = [shifted, kernel(functions["calls_shifted"]), kernel(functions["other"])]
+    return [source_digest.build_symbol_name(each, marshal_arguments((1,))[0]) for each in defined]
 
 
 @pytest.mark.parametrize(
-    "source",
+    ("edit", "changed"),
     [
-        'x = "# a"',
-        "x = '\\'# a'",
-        'x = (\n    """a"""\n)',
-        'x = \\\n    """a"""',
-        'x = """\n\n# a\n"""',
-        'x = 1\n"""a""".join(y)',
-        'x = 1\nf"{a()}"',
+        ({}, [False, False, False]),
+        ({"offset": 2}, [True, True, False]),
+        ({"callee": CALLEE.replace("+", "-")}, [True, True, False]),
+        ({"caller": CALLER.replace("return number", "return -number")}, [False, True, True]),
     ],
+    ids=["another folder", "a constant", "the callee", "the caller's file"],
 )
-def test_strings_that_are_code_stay_in_a_digest(source: str) -> None:
-    assert "a" in "".join(source_digest.strip_documentation(tuple(source.split("\n"))))
+def test_an_edit_renames_the_kernels_of_its_file_and_their_callers(edit: Any, changed: Any, tmp_path: Path) -> None:
+    before, after = list_names(tmp_path / "before"), list_names(tmp_path / "after", **edit)
+    assert [new != old for new, old in zip(after, before, strict=True)] == changed
+
+
+@pytest.mark.parametrize("module", [compiler, translator, ir_builder, llvm_backend])
+def test_the_compiler_is_in_a_digest(module: Any, tmp_path: Path, monkeypatch: Any) -> None:
+    file, original = Path(module.__file__), source_digest._digest_compiler()
+    shutil.copytree(file.parent, tmp_path, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
+    monkeypatch.setattr(source_digest, "__file__", str(tmp_path / "source_digest.py"))
+    assert source_digest._digest_compiler.__wrapped__() == original
+    (tmp_path / file.name).write_text(file.read_text().replace("return", "yield"))
+    assert source_digest._digest_compiler.__wrapped__() != original
+
+
+def test_the_kind_of_system_is_in_a_digest(monkeypatch: Any) -> None:
+    original = source_digest._digest_compiler()
+    monkeypatch.setattr("llvmlite.binding.get_default_triple", lambda: "riscv64-unknown-freebsd")
+    assert source_digest._digest_compiler.__wrapped__() != original

@@ -87,11 +87,12 @@ define internal void @body(ptr align 8 dereferenceable({frame_bytes}) %frame, pt
 
 def compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledKernel:
     """Compile a kernel for the types of `arguments`, and export it as the symbol `name`. Raises `Unsupported`."""
-    module, builder, frame = Module(), Builder(), Value(type_of(arguments), ("%frame",))
+    module, builder = Module(), Builder()
+    frame = Value(type_of(arguments), ("%frame",))
     result = module.call(builder, kernel, [builder.item(frame, constant(i)) for i in range(len(arguments))])
     results = _store_results(builder, split(result) if isinstance(result.type, Group) else [result])
     ranks = list(_list_ranks(frame.type))
-    words = sum(ranks) + len(ranks) + 1
+    words = sum(ranks) + len(ranks) + 1  # one spare word, so that the frame is never empty
     body = builder.body()
     entry = ENTRY.format(
         name=name,
@@ -126,5 +127,5 @@ def _store_results(builder: Builder, values: list[Value]) -> list[str]:
         names.append(RESULT_TYPES[value.type.kind])
         words = Value(Array(FLOAT if value.type == FLOAT else INT, 1), ("%results", str(MAX_RESULTS)))
         builder.store(builder.view(words, constant(place)), value)
-    builder.block.append("ret void")
+    builder.block.lines.append("ret void")
     return names

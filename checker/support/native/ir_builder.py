@@ -116,7 +116,9 @@ def register_types(type: Type) -> list[str]:
         return [{"b": "i1", "f": "double"}.get(type.kind, "i64")]
     if isinstance(type, Array):
         return ["ptr", *["i64"] * type.dimensions]
-    return ["ptr"] if isinstance(type, Record) else [each for item in type.items for each in register_types(item)]
+    if isinstance(type, Record):
+        return ["ptr"]
+    return [each for item in type.items for each in register_types(item)]
 
 
 def number_type(dtype: Any) -> Number:
@@ -193,20 +195,27 @@ def _as_number(value: Value) -> Number:
     return value.type
 
 
+class Block(NamedTuple):
+    """A basic block: its label, and its instructions so far."""
+
+    label: str
+    lines: list[str]
+
+
 class Builder:
-    """Appends instructions to the basic blocks of one function. A block is a list of lines; the first is its label."""
+    """Appends instructions to the basic blocks of one function."""
 
     has_negative_indices = True
 
     def __init__(self) -> None:
         self._numbers = count()
-        self.blocks: list[list[str]] = []
+        self.blocks: list[Block] = []
         self.block = self.new_block()
         """The block that receives the next instruction."""
 
-    def new_block(self) -> list[str]:
+    def new_block(self) -> Block:
         """Add an empty block."""
-        self.blocks.append([f"b{next(self._numbers)}"])
+        self.blocks.append(Block(f"b{next(self._numbers)}", []))
         return self.blocks[-1]
 
     def new_value(self, type: Type) -> Value:
@@ -216,18 +225,18 @@ class Builder:
     def emit(self, instruction: str) -> str:
         """Append an instruction, and return the register of its result."""
         register = f"%r{next(self._numbers)}"
-        self.block.append(f"{register} = {instruction}")
+        self.block.lines.append(f"{register} = {instruction}")
         return register
 
     def body(self) -> str:
         """Return all blocks as text."""
-        return "".join(f"{label}:\n" + "".join(f"  {line}\n" for line in lines) for label, *lines in self.blocks)
+        return "".join(f"{label}:\n" + "".join(f"  {line}\n" for line in lines) for label, lines in self.blocks)
 
     def require(self, condition: Value) -> None:
         """Abort the process unless the Boolean `condition` holds: a kernel cannot raise, and must not go on."""
         holds, fails = self.new_block(), self.new_block()
-        self.block.append(f"br i1 {condition.register}, label %{holds[0]}, label %{fails[0]}")
-        fails += ["call void @llvm.trap()", "unreachable"]
+        self.block.lines.append(f"br i1 {condition.register}, label %{holds.label}, label %{fails.label}")
+        fails.lines.extend(["call void @llvm.trap()", "unreachable"])
         self.block = holds
 
     def convert(self, value: Value, target: Type) -> Value:
@@ -276,21 +285,30 @@ class Builder:
         if operator not in _PREDICATES:
             raise Unsupported(f"the operator {operator}")
         if {left.type, right.type} == {INT, UINT}:
-            unsigned = self.compare(operator, self.convert(left, UINT), self.convert(right, UINT))
-            signed, zero = left if left.type == INT else right, constant(0)
-            by_sign = self.compare(operator, *(each if each is signed else zero for each in (left, right)))
-            return self.select(self.compare("Lt", signed, zero), by_sign, unsigned)
+            return self._compare_signed_with_unsigned(operator, left, right)
         left, right = self._convert_alike(left, right)
         type, predicate = _as_number(left), _PREDICATES[operator]
         if type == FLOAT:
             test = "fcmp une" if predicate == "ne" else f"fcmp o{predicate}"
+        elif predicate in ("eq", "ne"):
+            test = f"icmp {predicate}"
         else:
-            test = f"icmp {'' if predicate in ('eq', 'ne') else 's' if type == INT else 'u'}{predicate}"
+            test = f"icmp s{predicate}" if type == INT else f"icmp u{predicate}"
         return Value(BOOL, (self.emit(f"{test} {register_types(type)[0]} {left.register}, {right.register}"),))
+
+    def _compare_signed_with_unsigned(self, operator: str, left: Value, right: Value) -> Value:
+        """Compare exactly. A negative number is below every unsigned one, just as it is below 0."""
+        zero = constant(0)
+        if left.type == INT:
+            is_negative, if_negative = self.compare("Lt", left, zero), self.compare(operator, left, zero)
+        else:
+            is_negative, if_negative = self.compare("Lt", right, zero), self.compare(operator, zero, right)
+        as_unsigned = self.compare(operator, self.convert(left, UINT), self.convert(right, UINT))
+        return self.select(is_negative, if_negative, as_unsigned)
 
     def binary(self, operator: str, left: Value, right: Value) -> Value:
         """Apply an arithmetic or bitwise operator, given by the name of its class in `ast`."""
-        kinds = _as_number(left).kind + _as_number(right).kind
+        kinds = _as_number(left).kind + _as_number(right).kind  # such as "iu" for signed and unsigned
         if kinds == "bb" and operator.startswith("Bit"):
             return Value(BOOL, (self.emit(f"{_INTEGER_INSTRUCTIONS[operator]} i1 {left.register}, {right.register}"),))
         if "f" in kinds or operator == "Div":
@@ -304,7 +322,8 @@ class Builder:
         type = UINT if kinds == "uu" or (is_shift and kinds[0] == "u") else INT
         left, right = self.convert(left, type), self.convert(right, type)
         if operator in ("FloorDiv", "Mod"):
-            return self._divide(left, right)[operator == "Mod"]
+            quotient, remainder = self._divide(left, right)
+            return remainder if operator == "Mod" else quotient
         if is_shift:
             right = self.binary("BitAnd", right, constant(63))  # as processors do; LLVM leaves larger counts undefined
             instruction = "shl" if operator == "LShift" else "lshr" if type == UINT else "ashr"
@@ -318,8 +337,12 @@ class Builder:
         zero, one = Value(type, ("0",)), Value(type, ("1",))
         traps = self.compare("Eq", right, zero)
         if type == INT:
-            ends = self.compare("Eq", left, constant(-(2**63))), self.compare("Eq", right, constant(-1))
-            traps = self.binary("BitOr", traps, self.binary("BitAnd", *ends))
+            is_lowest, is_minus_one = (
+                self.compare("Eq", left, constant(-(2**63))),
+                self.compare("Eq", right, constant(-1)),
+            )
+            overflows = self.binary("BitAnd", is_lowest, is_minus_one)
+            traps = self.binary("BitOr", traps, overflows)
         left, right = self.select(traps, zero, left), self.select(traps, one, right)
         quotient, rest = (
             Value(type, (self.emit(f"{'s' if type == INT else 'u'}{name} i64 {left.register}, {right.register}"),))
@@ -327,6 +350,7 @@ class Builder:
         )
         if type == UINT:
             return quotient, rest
+        # The processor rounds towards zero, which is upwards if the exact quotient is negative.
         signs_differ = self.compare("Lt", self.binary("BitXor", rest, right), zero)
         rounded_up = self.binary("BitAnd", signs_differ, self.compare("NotEq", rest, zero))
         return self.binary("Sub", quotient, rounded_up), self.select(rounded_up, self.binary("Add", rest, right), rest)
@@ -344,6 +368,7 @@ class Builder:
             result = self.binary("Sub", constant(0), value)
         else:
             result = self.binary("BitXor", value, constant(-1))
+        # As in Numba, the result for a narrow unsigned number keeps only that many bits.
         return self.convert(self.convert(result, type), UINT) if type.kind == "u" else result
 
     def absolute(self, value: Value) -> Value:
@@ -431,7 +456,7 @@ class Builder:
             register = self.emit(f"zext i1 {register} to i8")
         elif element.bits < 64:
             register = self.emit(f"trunc i64 {register} to {element.stored}")
-        self.block.append(f"store {element.stored} {register}, ptr {view.register}")
+        self.block.lines.append(f"store {element.stored} {register}, ptr {view.register}")
 
     def copy(self, view: Value, source: Value) -> None:
         """Copy an array of one dimension to a view of the same type and length. They may overlap."""
@@ -440,12 +465,12 @@ class Builder:
         self.require(self.compare("Eq", self.length(view), self.length(source)))
         size = self.binary("Mult", self.length(view), constant(max(1, view.type.element.bits // 8)))
         arguments = f"ptr {view.registers[0]}, ptr {source.registers[0]}, i64 {size.register}, i1 false"
-        self.block.append(f"call void @llvm.memmove.p0.p0.i64({arguments})")
+        self.block.lines.append(f"call void @llvm.memmove.p0.p0.i64({arguments})")
 
     def prefetch(self, array: Value, index: Value) -> Value:
         """Start loading a row or element of an array into the processor's cache."""
         address = self._skip_rows(array, self.convert(index, INT))
-        self.block.append(f"call void @llvm.prefetch.p0(ptr {address}, i32 0, i32 3, i32 1)")
+        self.block.lines.append(f"call void @llvm.prefetch.p0(ptr {address}, i32 0, i32 3, i32 1)")
         return NOTHING
 
     def item(self, value: Value, index: Value) -> Value:
@@ -454,7 +479,7 @@ class Builder:
         if isinstance(type, Array | Number):
             return self.load(self.view(value, index))
         if index.register.lstrip("-").isdigit():
-            number = range(len(type.items))[int(index.register)]
+            number = range(len(type.items))[int(index.register)]  # checks the index, and resolves a negative one
             if isinstance(type, Group):
                 return split(value)[number]
             return self._read_frame(value.register, str(type.offsets[number]), type.items[number])
@@ -475,7 +500,8 @@ class Builder:
         if isinstance(type, Record):
             return Value(type, (address,))
         registers = []
-        for number, kind in enumerate(["i64"] if type == BOOL else register_types(type)):
+        kinds = ["i64"] if type == BOOL else register_types(type)  # a Boolean takes a whole word, too
+        for number, kind in enumerate(kinds):
             word = self.emit(f"getelementptr inbounds i64, ptr {address}, i64 {number}") if number else address
             registers.append(self.emit(f"load {kind}, ptr {word}, !invariant.load !0"))
         return self.convert(Value(INT, (registers[0],)), BOOL) if type == BOOL else Value(type, tuple(registers))

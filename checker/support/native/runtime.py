@@ -31,13 +31,11 @@ MAX_RESULTS = 8
 
 WORD_MASK = (1 << 64) - 1
 
-_bits, _float = struct.Struct("Q"), struct.Struct("d")
-
 ArgumentTypes = tuple[Any, ...]
 """The argument types of a call, as a flat tuple.
 
 First comes the nesting: class and length for each tuple, None for any other value. Then come the class of each number,
-and the dtype and dimensions of each array.
+and the dtype and dimensions of each array. It is flat because every call builds it and looks it up.
 """
 
 Entry = Callable[[tuple[Any, ...], "array[int]"], Any]
@@ -78,7 +76,7 @@ class Kernel:
         self.has_negative_indices = bool(function.__globals__.get("NEGATIVE_INDICES", True))
         """Whether a variable index may be negative. A module that sets `NEGATIVE_INDICES = False` gets faster code."""
         self.source = _read_source(function.__code__.co_filename)
-        """The lines of the function's file, as they were when the function was defined."""
+        """The text of the function's file, as it was when the function was defined."""
         self.entries: dict[ArgumentTypes, Entry] = {}
         """The entries that this process has loaded, by argument types."""
         self._provide = provide
@@ -127,17 +125,17 @@ class KernelDispatch:
         return self.functions[type(arguments[0])](*arguments)
 
 
-def _read_source(file: str) -> list[str]:
-    """Return the lines of a source file; an empty list if it cannot be read."""
+def _read_source(file: str) -> str:
+    """Return the text of a source file; an empty string if it cannot be read."""
     try:
         return _read_source_cached(file, os.stat(file).st_mtime_ns)
     except (OSError, ValueError):
-        return []
+        return ""
 
 
 @cache
-def _read_source_cached(file: str, time: int) -> list[str]:
-    return Path(file).read_text("utf-8").splitlines()
+def _read_source_cached(file: str, changed_at: int) -> str:
+    return Path(file).read_text("utf-8")
 
 
 def marshal_arguments(arguments: tuple[Any, ...]) -> tuple[ArgumentTypes, array[int]]:
@@ -155,8 +153,12 @@ def marshal_arguments(arguments: tuple[Any, ...]) -> tuple[ArgumentTypes, array[
             words.append(id(part))
         else:
             types.append(type(part))
-            words.append(_bits.unpack(_float.pack(part))[0] if isinstance(part, float) else int(part) & WORD_MASK)
+            words.append(_float_to_word(part) if isinstance(part, float) else int(part) & WORD_MASK)
     return tuple(types), array("Q", words)
+
+
+def _float_to_word(number: float) -> int:
+    return int.from_bytes(struct.pack(">d", number), "big")
 
 
 @cache

@@ -5,6 +5,8 @@ a few built-in functions. Anything else raises `Unsupported`. A function is tran
 argument types. Each assignment may give a variable a new type, and where paths meet, the types are unified. A variable
 can be read only where every path has assigned it. Globals are constants. A `range` with step 0, or the assignment of an
 array to a slice of another length, aborts the process.
+
+This subset is frozen: it does not grow (docs/internals/kernels.md says why).
 """
 
 from __future__ import annotations
@@ -15,7 +17,7 @@ import math
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from functools import cache, reduce
+from functools import cache
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -27,6 +29,7 @@ from .ir_builder import (
     NOTHING,
     UINT,
     Array,
+    Block,
     Builder,
     Group,
     Number,
@@ -55,8 +58,21 @@ _CALLED_SYMBOL = re.compile(r'@"[^"]+"')
 class Edge(NamedTuple):
     """A block that still lacks its final jump, and the variables at its end."""
 
-    block: list[str]
+    block: Block
     variables: Variables
+
+
+class Branches(NamedTuple):
+    """The paths on which a condition is true, and those on which it is false."""
+
+    if_true: list[Edge]
+    if_false: list[Edge]
+
+    def short_circuit(self, connective: ast.boolop) -> tuple[list[Edge], list[Edge]]:
+        """For an operand of `and` or `or`, return the paths that decide the result, and those that go on."""
+        if isinstance(connective, ast.And):
+            return self.if_false, self.if_true
+        return self.if_true, self.if_false
 
 
 class Function(NamedTuple):
@@ -123,9 +139,9 @@ def _parameters(values: Sequence[Value]) -> str:
 
 
 @cache
-def _parse_definitions(source: tuple[str, ...]) -> dict[int, ast.FunctionDef]:
+def _parse_definitions(source: str) -> dict[int, ast.FunctionDef]:
     """Return the functions of a file by the number of their first line, which may hold a decorator."""
-    found = (node for node in _walk_statements(ast.parse("\n".join(source))) if isinstance(node, ast.FunctionDef))
+    found = (node for node in _walk_statements(ast.parse(source)) if isinstance(node, ast.FunctionDef))
     return {min([node.lineno, *(each.lineno for each in node.decorator_list)]): node for node in found}
 
 
@@ -143,8 +159,9 @@ def _unify_variables(edges: Sequence[Edge]) -> dict[str, Type]:
     for name, first in edges[0].variables.items():
         common: Type | None = first.type
         for edge in edges[1:]:
-            if (other := edge.variables.get(name)) is not first:
-                common = common and other and unify(common, other.type)
+            other = edge.variables.get(name)
+            if other is not first and common is not None:
+                common = None if other is None else unify(common, other.type)
         if common is not None:
             types[name] = common
     return types
@@ -162,8 +179,9 @@ class _Translator(Builder):
         self.exits: dict[type, list[Edge]] = {ast.Return: [], ast.Break: [], ast.Continue: []}
 
     def translate(self, types: Sequence[Type]) -> Function:
+        """Return the LLVM function for parameters of these types. It returns a struct of the result's registers."""
         code = self.kernel.function.__code__
-        definition = _parse_definitions(tuple(self.kernel.source)).get(code.co_firstlineno)
+        definition = _parse_definitions(self.kernel.source).get(code.co_firstlineno)
         if definition is None or definition.name != code.co_name or len(types) != code.co_argcount:
             raise Unsupported(f"{self.kernel.name}: it needs a `def` in a source file, and all its arguments")
         parameters = [self.new_value(type) for type in types]
@@ -173,7 +191,7 @@ class _Translator(Builder):
         packed, struct = "zeroinitializer", _struct(result.type)
         for place, (kind, register) in enumerate(zip(register_types(result.type), result.registers, strict=True)):
             packed = self.emit(f"insertvalue {struct} {packed}, {kind} {register}, {place}")
-        self.block.append(f"ret {struct} {packed}")
+        self.block.lines.append(f"ret {struct} {packed}")
         symbol = f'@"{code.co_name}.{len(self.module.functions)}"'
         head = f"define internal {struct} {symbol}({_parameters(parameters)})"
         return Function(symbol, result.type, head, self.body())
@@ -181,6 +199,7 @@ class _Translator(Builder):
     # Control flow
 
     def edge(self) -> Edge:
+        """Return the path that has reached the current block."""
         return Edge(self.block, dict(self.variables))
 
     def join(self, edges: Sequence[Edge]) -> bool:
@@ -197,47 +216,49 @@ class _Translator(Builder):
             self.block, self.variables = target, {name: variables[name] for name in types} | merged
         return bool(edges)
 
-    def connect(self, edges: Sequence[Edge], target: list[str], merged: Variables) -> None:
+    def connect(self, edges: Sequence[Edge], target: Block, merged: Variables) -> None:
         """Let the edges jump to `target`, and define the `merged` values there by phi instructions."""
         for name, value in merged.items():
             incoming = []
-            for self.block, variables in edges:
-                incoming.append((self.convert(variables[name], value.type).registers, self.block[0]))
+            for edge in edges:
+                self.block = edge.block  # a conversion must be emitted before the jump
+                incoming.append((self.convert(edge.variables[name], value.type).registers, edge.block.label))
             for place, kind in enumerate(register_types(value.type)):
                 sources = ", ".join(f"[{registers[place]}, %{label}]" for registers, label in incoming)
-                target.insert(1, f"{value.registers[place]} = phi {kind} {sources}")
+                target.lines.insert(0, f"{value.registers[place]} = phi {kind} {sources}")
         for edge in edges:
-            edge.block.append(f"br label %{target[0]}")
+            edge.block.lines.append(f"br label %{target.label}")
 
     def result_edge(self, value: Value) -> Edge:
+        """Like `edge`, for a path that carries the value of an expression."""
         return Edge(self.block, self.variables | {RESULT: value})
 
     def join_results(self, edges: Sequence[Edge]) -> Value:
+        """Continue where these paths meet, and return the value that they carry."""
         if not self.join(edges) or RESULT not in self.variables:
             raise Unsupported("results without a common type")
         return self.variables.pop(RESULT)
 
-    def fork(self, condition: Value) -> tuple[list[Edge], list[Edge]]:
-        """Branch on a value; return the paths on which it is true, and those on which it is false."""
+    def fork(self, condition: Value) -> Branches:
+        """Branch on a value."""
         register = self.convert(condition, BOOL).register
         yes, no = self.new_block(), self.new_block()
-        self.block.append(f"br i1 {register}, label %{yes[0]}, label %{no[0]}")
-        return [Edge(yes, dict(self.variables))], [Edge(no, dict(self.variables))]
+        self.block.lines.append(f"br i1 {register}, label %{yes.label}, label %{no.label}")
+        return Branches([Edge(yes, dict(self.variables))], [Edge(no, dict(self.variables))])
 
-    def branch(self, test: ast.expr) -> tuple[list[Edge], list[Edge]]:
+    def branch(self, test: ast.expr) -> Branches:
         """Like `fork`, for a condition that may short-circuit."""
         if isinstance(test, ast.Constant) and test.value is True:
-            return [self.edge()], []
+            return Branches([self.edge()], [])
         if not isinstance(test, ast.BoolOp):
             return self.fork(self.evaluate(test))
-        order = 1 if isinstance(test.op, ast.And) else -1
         undecided: list[Edge] = [self.edge()]
         decided: list[Edge] = []
         for operand in test.values:
             if self.join(undecided):
-                undecided, more = self.branch(operand)[::order]
-                decided += more
-        return (undecided, decided) if order == 1 else (decided, undecided)
+                newly_decided, undecided = self.branch(operand).short_circuit(test.op)
+                decided += newly_decided
+        return Branches(undecided, decided) if isinstance(test.op, ast.And) else Branches(decided, undecided)
 
     def run(self, statements: Sequence[ast.stmt]) -> list[Edge]:
         """Translate statements, and return the path that leaves them at the end, if there is one."""
@@ -267,8 +288,11 @@ class _Translator(Builder):
                 view = self.locate(self.evaluate(array), index)
                 self.store(view, self.binary(type(operator).__name__, self.load(view), self.evaluate(right)))
             case ast.If(test, body, otherwise):
-                sides = zip(self.branch(test), (body, otherwise), strict=True)
-                return self.join([end for edges, side in sides if self.join(edges) for end in self.run(side)])
+                ends = []
+                for edges, statements in zip(self.branch(test), (body, otherwise), strict=True):
+                    if self.join(edges):
+                        ends += self.run(statements)
+                return self.join(ends)
             case ast.While(test, body, []):
                 return self.loop(statement, lambda: self.branch(test), lambda: self.run(body))
             case ast.For(orelse=[]):
@@ -287,11 +311,15 @@ class _Translator(Builder):
     def loop(
         self,
         node: ast.stmt,
-        test: Callable[[], tuple[list[Edge], list[Edge]]],
+        test: Callable[[], Branches],
         body: Callable[[], list[Edge]],
         counter: str = "",
     ) -> bool:
-        """Translate a loop, and again with wider types until its variables end an iteration as they began it."""
+        """Translate a loop, and again with wider types until its variables end an iteration as they began it.
+
+        `test` and `body` emit the two parts of the loop `node`. `counter` names a hidden variable that `body` changes.
+        Return whether the loop can be left.
+        """
         assigned = {counter} | {n.id for n in ast.walk(node) if isinstance(n, ast.Name) and type(n.ctx) is ast.Store}
         entry, outer, first_block = self.edge(), self.exits, len(self.blocks)
         types = {name: value.type for name, value in entry.variables.items()}
@@ -306,7 +334,7 @@ class _Translator(Builder):
             if wider == types:
                 break
             types = wider
-            del self.blocks[first_block:]
+            del self.blocks[first_block:]  # discard this attempt
         self.connect([entry, *repeating], start.block, carried)
         outer[ast.Return] += self.exits[ast.Return]
         leaving += self.exits[ast.Break]
@@ -315,23 +343,17 @@ class _Translator(Builder):
 
     def iterate(self, node: ast.For) -> bool:
         """Translate a loop over a range, an array or a tuple."""
-        items, step = None, constant(1)
+        items = None
         if isinstance(node.iter, ast.Call) and self.resolve(node.iter.func) is range:
-            limits = [self.evaluate(argument) for argument in node.iter.args]
-            common = reduce(lambda a, b: unify(a, b) or FLOAT, (limit.type for limit in limits))
-            if not isinstance(common, Number) or common.kind not in "iu":
-                raise Unsupported("a range over these types")
-            kind = INT if common == INT else UINT
-            bounds = [constant(0), *limits] if len(limits) == 1 else limits
-            start, stop, step = (self.convert(each, kind) for each in [*bounds, step][:3])
+            start, stop, step = self.evaluate_range(node.iter.args)
         else:
             items = self.evaluate(node.iter)
-            start, stop = constant(0), self.length(items)
+            start, stop, step = constant(0), self.length(items), constant(1)
         self.require(self.convert(step, BOOL))
-        counter = f"<counter {len(self.blocks)}>"
+        counter = f"<counter {len(self.blocks)}>"  # hidden, because the body may assign to the loop variable
         self.variables[counter] = start
 
-        def test() -> tuple[list[Edge], list[Edge]]:
+        def test() -> Branches:
             below, above = (self.compare(operator, self.variables[counter], stop) for operator in ("Lt", "Gt"))
             return self.fork(below if step.register == "1" else self.select(is_descending, above, below))
 
@@ -348,6 +370,20 @@ class _Translator(Builder):
 
         is_descending = self.compare("Lt", step, Value(step.type, ("0",)))
         return self.loop(node, test, body, counter)
+
+    def evaluate_range(self, arguments: Sequence[ast.expr]) -> list[Value]:
+        """Return the start, stop and step of a `range`, all signed or all unsigned."""
+        limits = [self.evaluate(argument) for argument in arguments]
+        common: Type | None = limits[0].type
+        for limit in limits:
+            common = None if common is None else unify(common, limit.type)
+        if not isinstance(common, Number) or common.kind not in "iu":
+            raise Unsupported("a range over these types")
+        if len(limits) == 1:
+            limits.insert(0, constant(0))
+        if len(limits) == 2:
+            limits.append(constant(1))
+        return [self.convert(limit, INT if common == INT else UINT) for limit in limits]
 
     def assign(self, target: ast.expr, value: Value) -> None:
         match target:
@@ -405,29 +441,44 @@ class _Translator(Builder):
                 return self.binary(type(arithmetic).__name__, self.evaluate(left), self.evaluate(right))
             case ast.Compare():
                 return self.compare_chain(node)
-            case ast.BoolOp(connective, [*operands, last]):
-                results = []
-                for operand in operands:
-                    value = self.evaluate(operand)
-                    undecided, decided = self.fork(value)[:: 1 if isinstance(connective, ast.And) else -1]
-                    self.join(decided)
-                    results.append(self.result_edge(value))
-                    self.join(undecided)
-                return self.join_results([*results, self.result_edge(self.evaluate(last))])
-            case ast.IfExp(test, yes, no):
-                sides = zip(self.branch(test), (yes, no), strict=True)
-                return self.join_results([self.result_edge(self.evaluate(e)) for edges, e in sides if self.join(edges)])
+            case ast.BoolOp():
+                return self.evaluate_connective(node)
+            case ast.IfExp():
+                return self.evaluate_conditional(node)
             case ast.Tuple(items):
                 return group(map(self.evaluate, items))
             case ast.Call(function, arguments, []):
-                values: list[Value] = []
-                for argument in arguments:
-                    if isinstance(argument, ast.Starred):
-                        values += self.unpack(self.evaluate(argument.value))
-                    else:
-                        values.append(self.evaluate(argument))
-                return self.call(self.resolve(function), values)
+                return self.call(self.resolve(function), self.evaluate_arguments(arguments))
         raise Unsupported(f"the expression {ast.unparse(node)}")
+
+    def evaluate_connective(self, node: ast.BoolOp) -> Value:
+        """Translate `a and b` or `a or b`, whose value is the operand that decides it."""
+        results = []
+        for operand in node.values[:-1]:
+            value = self.evaluate(operand)
+            decided, undecided = self.fork(value).short_circuit(node.op)
+            self.join(decided)
+            results.append(self.result_edge(value))
+            self.join(undecided)
+        results.append(self.result_edge(self.evaluate(node.values[-1])))
+        return self.join_results(results)
+
+    def evaluate_conditional(self, node: ast.IfExp) -> Value:
+        """Translate `a if condition else b`."""
+        results = []
+        for edges, expression in zip(self.branch(node.test), (node.body, node.orelse), strict=True):
+            if self.join(edges):
+                results.append(self.result_edge(self.evaluate(expression)))
+        return self.join_results(results)
+
+    def evaluate_arguments(self, arguments: Sequence[ast.expr]) -> list[Value]:
+        values: list[Value] = []
+        for argument in arguments:
+            if isinstance(argument, ast.Starred):
+                values += self.unpack(self.evaluate(argument.value))
+            else:
+                values.append(self.evaluate(argument))
+        return values
 
     def unpack(self, value: Value) -> list[Value]:
         if not isinstance(value.type, Group | Record):
@@ -435,6 +486,7 @@ class _Translator(Builder):
         return [self.item(value, constant(number)) for number in range(len(value.type.items))]
 
     def compare_chain(self, node: ast.Compare) -> Value:
+        """Translate a comparison such as `a < b <= c`, which stops at the first part that fails."""
         left, failed = self.evaluate(node.left), []
         for operator, operand in zip(node.ops, node.comparators, strict=True):
             right = self.evaluate(operand)
@@ -471,6 +523,7 @@ class _Translator(Builder):
         return Value(Array(array.type.element, 1), (array.register, self.size(array).register))
 
     def call(self, function: Any, arguments: list[Value]) -> Value:
+        """Translate a call of a kernel, a cast or a built-in function."""
         if isinstance(function, KernelDispatch) and isinstance(arguments[0].type, Record):
             function = function.functions[arguments[0].type.kind]
         if isinstance(function, Kernel):
@@ -501,4 +554,5 @@ def _fill(values: Any, number: Any) -> None:
         values[index] = number
 
 
-_FILL = Kernel(_fill, True, NotImplemented)
+_FILL = Kernel(_fill, inlined=True, provide=NotImplemented)
+"""Only other kernels call it, so it needs no entry of its own."""
