@@ -71,7 +71,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield partial(run_command, "check null --sends 4 --engine states")  # with large levels
 
 
-def run_workloads(after: Callable[[int], None]) -> None:
+def run_workloads(after: Callable[[int], object]) -> None:
     """Run every workload in a temporary folder, and call `after` with the index of each when it finishes."""
     with TemporaryDirectory() as folder, chdir(folder):
         Path("script").write_text(SAMPLE_SCENARIO)
