@@ -15,11 +15,11 @@ from precede.checker.core.semantics.explanations import explain_stray_delivery
 from precede.checker.core.semantics.system import refuses
 from precede.models import Packet
 from . import local_checks
-from .call_results import CRASHED
 from .decoding import Decoder, FullState
 from .local_checks import PACKET_MISSING, STATE_MISSING, STATE_REDUNDANT
 from .property_monitors import MINIMALITY_PARTS
 from .tables import Array
+from .value_tables import CRASHED
 
 
 def explain_violation(

@@ -28,6 +28,7 @@ from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
+from precede.checker.support.verdicts import Verdict
 from precede.models import Packet, Signal
 from .breadth_first import BreadthFirstSearch
 from .decoding import FullState, GlobalState
@@ -59,7 +60,7 @@ ARRIVAL_UNKNOWN = (
     "messages from batches, or from a recovered state, were not checked: precede cannot tell when they have arrived, "
     "since control information may also just name a message"
 )
-NO_FACTS_RESULT = PropertyResult("Minimality", "not applicable", note=MINIMALITY_NEEDS_FACTS)
+NO_FACTS_RESULT = PropertyResult("Minimality", Verdict.NOT_APPLICABLE, note=MINIMALITY_NEEDS_FACTS)
 
 
 @retry_with_forwarding
@@ -86,17 +87,13 @@ def explore(
     Raises UsageError for options that do not apply, and ModelError or PropertyError if the model or a user's property
     fails. After a limit, Ctrl-C or lack of memory the result is incomplete and contains everything found so far.
     """
-    if search not in SEARCHES:
-        raise UsageError(f"--search {search}: choose one of {', '.join(SEARCHES)}")
-    if keep != "rows" and search != "bfs":
-        raise UsageError(f"--search {search}: only bfs can keep {keep} instead of states")
+    kind = _select_search(search, keep)
     has_facts = calls.has_facts()
     checked = tuple(p for p in properties if p != "Minimality" or has_facts)
     bits = assign_bits(checked)
     with LimitMonitor(limits or Limits(), on_progress, "reduced" if keep == "reduced" else "states") as watch:
         try:
             space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
-            kind = SEARCHES[search] if keep == "rows" else SEARCH_BY_STORAGE[keep]
             run = kind.over(space, watch, checked, *bits.values())
         except Aborted:
             raise ModelError(f"{calls.loaded.name}: start does not return") from None
@@ -106,35 +103,20 @@ def explore(
             run.check_initial_state()
             run.run()
         exhaustive = run.complete
-        finders = _select_cycle_finders(run, bits) if run.complete else {}
-        skipped = list(finders) if isinstance(run, HashCompactionSearch | ReducedSearch) and run.returns else []
-        watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
-        lassos = {}
-        try:
-            if finders and isinstance(run, BreadthFirstSearch | DepthFirstSearch) and not space.graded:
-                finders = {} if is_acyclic(space) else finders
-            for name, find in finders.items():
-                lassos[name] = run.search_lasso(find)
-        except (Aborted, MemoryError):
-            run.complete = False
-            watch.reason = (watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
+        cycles = _search_cycles(run, bits)
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
-        names = map(property_name, properties)
-        results = [build_property_result(run, name, bits[name]) if name in bits else NO_FACTS_RESULT for name in names]
-        results = [build_lasso_result(run, p.name, *lasso) if (lasso := lassos.get(p.name)) else p for p in results]
-        if skipped:
-            stopped = CYCLES_NOT_SEARCHED
-            results = [PropertyResult(p.name, "incomplete") if p.name in skipped else p for p in results]
+        results = [_decide_property(run, property_name(item), bits, cycles) for item in properties]
         is_reached = space.locals.reached[: int(space.locals.size[0])] != 0
         verdicts, event_counts = weigh_evidence(results, properties, run.monitor, is_reached)
+        omission_notes = () if run.omission is None else (OMISSION_NOTE.format(run.omission),)
         return Result(
             engine="states",
             search=search,
             **model_result_fields(calls.loaded),
             bounds=bounds,
-            complete=run.complete and not skipped,
-            stopped=stopped,
+            complete=run.complete and not cycles.undecided,
+            stopped=CYCLES_NOT_SEARCHED if cycles.undecided else stopped,
             properties=verdicts,
             distinct_states=None if search == "random" else run.states,
             transitions=run.transitions,
@@ -150,11 +132,58 @@ def explore(
             omission_probability=run.omission,
             shortest=search == "bfs" and keep != "reduced",
             reduced=keep == "reduced",
-            notes=compilation_notes() + (() if run.omission is None else (OMISSION_NOTE.format(run.omission),)),
+            notes=(*compilation_notes(), *omission_notes),
             judged=event_counts,
             exhaustive=exhaustive,
             refuses_sends=may_have_refused_send(space),
         )
+
+
+def _select_search(search: str, keep: str) -> type[Search]:
+    """Return the class for a search order and a way to store states. Raises UsageError."""
+    if search not in SEARCHES:
+        raise UsageError(f"--search {search}: choose one of {', '.join(SEARCHES)}")
+    if keep == "rows":
+        return SEARCHES[search]
+    if search != "bfs":
+        raise UsageError(f"--search {search}: only bfs can keep {keep} instead of states")
+    return SEARCH_BY_STORAGE[keep]
+
+
+class CycleFindings(NamedTuple):
+    """What the search for fair cycles says of the liveness properties, by their names."""
+
+    lassos: dict[str, tuple[list[int], list[int]]]  # the actions of the prefix and of the cycle that violate it
+    undecided: list[str]  # a cycle may violate it, but the search has not kept the states to look for one
+
+
+def _search_cycles(run: Search, bits: dict[str, int]) -> CycleFindings:
+    """Look for fair cycles among the states of a complete search. If a limit stops that, the search is incomplete."""
+    finders = _select_cycle_finders(run, bits) if run.complete else {}
+    may_hide_cycles = isinstance(run, HashCompactionSearch | ReducedSearch) and run.returns
+    findings = CycleFindings({}, list(finders) if may_hide_cycles else [])
+    run.watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
+    keeps_graph = isinstance(run, BreadthFirstSearch | DepthFirstSearch) and not run.space.graded
+    try:
+        if finders and keeps_graph and is_acyclic(run.space):  # much cheaper than a search of the graph
+            return findings
+        for name, find in finders.items():
+            if lasso := run.search_lasso(find):
+                findings.lassos[name] = lasso
+    except (Aborted, MemoryError):
+        run.complete = False
+        run.watch.reason = (run.watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
+    return findings
+
+
+def _decide_property(run: Search, name: str, bits: dict[str, int], cycles: CycleFindings) -> PropertyResult:
+    if name not in bits:
+        return NO_FACTS_RESULT
+    if name in cycles.undecided:
+        return PropertyResult(name, Verdict.INCOMPLETE)
+    if name in cycles.lassos:
+        return build_lasso_result(run, name, *cycles.lassos[name])
+    return build_property_result(run, name, bits[name])
 
 
 def iter_full_states(calls: ModelCalls, bounds: Bounds) -> Iterator[FullState]:
@@ -186,16 +215,17 @@ def _all_rows(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = Non
 
 def build_property_result(run: Search, name: str, bits: int) -> PropertyResult:
     """Return the verdict on one property, with its shortest counterexample and, for Minimality, its parts."""
-    hits = sorted((hit.steps, bit) for bit, hit in run.violations.items() if bit & bits)
+    violated_bits = [bit for bit in sorted(run.violations) if bit & bits]
+    violated_bits.sort(key=lambda bit: run.violations[bit].steps)
     counts = _count_minimality_violations(run) if name == "Minimality" else {}
-    if not hits and name == "NoNeedlessDelay" and run.complete and run.space.calls.delivers_stored:
-        return PropertyResult(name, "incomplete", note=ARRIVAL_UNKNOWN, empty=True)
-    if not hits:
-        return PropertyResult(name, "holds" if run.complete else "incomplete", counts=counts)
-    witnesses = {bit: build_counterexample(run, bit, name) for _, bit in hits}
+    if not violated_bits and name == "NoNeedlessDelay" and run.complete and run.space.calls.delivers_stored:
+        return PropertyResult(name, Verdict.INCOMPLETE, note=ARRIVAL_UNKNOWN, empty=True)
+    if not violated_bits:
+        return PropertyResult(name, Verdict.HOLDS if run.complete else Verdict.INCOMPLETE, counts=counts)
+    witnesses = {bit: build_counterexample(run, bit, name) for bit in violated_bits}
     notes = [f"{part}: {witnesses[bit].explanation} ({run.violations[bit].steps} steps)"
              for part, bit in MINIMALITY_PARTS.items() if bit in witnesses]  # fmt: skip
-    return PropertyResult(name, "violated", witnesses[hits[0][1]], counts, "; ".join(notes))
+    return PropertyResult(name, Verdict.VIOLATED, witnesses[violated_bits[0]], counts, "; ".join(notes))
 
 
 def _select_cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:
@@ -218,7 +248,7 @@ def build_lasso_result(run: Search, name: str, prefix: list[int], cycle: list[in
     else:
         with space.calls.marks_apart():
             witness = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
-    return PropertyResult(name, "violated", witness)
+    return PropertyResult(name, Verdict.VIOLATED, witness)
 
 
 def build_delivery_lasso_result(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
@@ -230,9 +260,10 @@ def build_counterexample(run: Search, bit: int, name: str) -> Counterexample:
     """Return the run to the first violation of a property bit, with its explanation."""
     schedule, before, after = run.trace_to(run.violations[bit])
     item, calls = run.monitor.by_name.get(name, name), run.space.calls
-    has_words = isinstance(item, UserProperty) and item.words is not None
+    is_users = isinstance(item, UserProperty) and item.words is not None  # its explanation shows the arguments
     is_of_set = item == "CausalOrder" and calls.delivers_atomically  # only a replay tells which step was atomic
-    if (has_words or is_of_set or item in GLOBAL_PROPERTIES) and not calls.program:  # see `program_confirmation`
+    needs_replay = is_users or is_of_set or item in GLOBAL_PROPERTIES
+    if needs_replay and not calls.program:  # `program_confirmation` replays the runs of programs
         with calls.marks_apart():
             scenario = run.space.scenario if item == "SendProgress" else None
             return replay_and_explain(Run(calls, run.space.bounds, scenario), item, schedule)

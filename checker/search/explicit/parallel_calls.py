@@ -363,8 +363,7 @@ def _renumber(numbers: Array, first: int) -> tuple[Array, Array]:
 
 def _has_alternatives(results: ResultBlock) -> bool:
     """Return whether some call of a block has given a choice of steps."""
-    most_alternatives, _, _ = results.most
-    return most_alternatives > 1
+    return results.most.alternatives > 1
 
 
 def _read_reply(task: Task) -> Refusal | BlockReply:

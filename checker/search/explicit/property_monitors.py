@@ -44,9 +44,8 @@ LazyValues = dict[str, Callable[[], Any]]
 Arguments = tuple[LazyValues, dict[str, Any]]
 
 MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
-NO_PAIR = Evidence(
-    0, "no two processes ever delivered the same two messages", "allow two sends that have two destinations in common"
-)
+NO_PAIR_NOTE = "no two processes ever delivered the same two messages"
+NO_PAIR = Evidence(0, NO_PAIR_NOTE, "allow two sends that have two destinations in common")
 NO_STEP = Evidence(0, "no single process ever took a step", "for joint steps and faults, use a property of states")
 NO_PACKET = Evidence(0, "no packet was ever transmitted", "let a step transmit a Packet")
 SIGNAL_REMEDY = "let the property handle a Signal, which has `sender`, `to` and `control`"

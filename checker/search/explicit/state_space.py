@@ -273,11 +273,14 @@ class StateSpace(Storage):
         """Bring the tables of results up to date, with the facts of new values; return False if interrupted."""
         model = self.model
         model.flush()
-        if not model.check_facts or not len(requests := model.list_missing_facts()):
+        if not model.check_facts:
+            return True
+        requests = model.facts.list_missing(len(model.states), len(model.copies))
+        if not len(requests):
             return True
         results = self.caller.call_all(FACTS, requests, interrupted)
         if results is not None:
-            model.store_facts(results, len(model.states) - int(model.state_facts.size[0]))
+            model.facts.store(requests, results)
         return results is not None
 
     def make_calls(self, kind: int, requests: Array, interrupted: Interrupted) -> list[int] | None:
