@@ -25,6 +25,7 @@ from .portable import current_memory, max_rss_to_bytes
 __all__ = [
     "DEVNULL",
     "PIPE",
+    "CompletedProcess",
     "ManagedProcess",
     "TimeoutExpired",
     "Usage",

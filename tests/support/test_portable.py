@@ -29,6 +29,7 @@ def refuse(*arguments):
 resource.setrlimit = refuse
 """,
     "Windows": """
+import psutil  # first: only its implementation for Linux needs `resource`
 sys.modules["resource"] = sys.modules["fcntl"] = None
 remove(os, "fork register_at_fork killpg setsid pread wait4")
 remove(signal, "SIGHUP SIGALRM SIGUSR1 SIGCHLD SIGBUS SIGSYS SIGTRAP setitimer alarm pthread_sigmask")
