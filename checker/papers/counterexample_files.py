@@ -1,8 +1,7 @@
 """Writes and finds the stored counterexample of each refuted claim or reading: a trace, a scenario and a diagram.
 
 A *row* of the registry (checker/papers/registry/) is a claim of a paper or a *reading*, one interpretation of an
-ambiguous step. A `DecidedRow` is a row with the results of its checks; its `refuting` is (evidence, property name,
-outcome) for the first violation.
+ambiguous step. A `DecidedRow` is a row with the results of its checks.
 """
 
 from __future__ import annotations
@@ -28,9 +27,9 @@ def find_stored_trace(id: str) -> Path | None:
 def counterexample_trace(decided: DecidedRow) -> Trace | None:
     """Execute and record the counterexample of a row; return None if no run refutes it."""
     refutation = decided.refuting
-    if decided.verdict != "refuted" or refutation is None or refutation[2].trace is None:
+    if decided.verdict != "refuted" or refutation is None or refutation.outcome.trace is None:
         return None
-    return refutation[2].trace()
+    return refutation.outcome.trace()
 
 
 def write_counterexample(decided: DecidedRow, folder: Path) -> Path | None:

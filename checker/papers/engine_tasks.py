@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from math import inf
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
@@ -39,6 +39,7 @@ from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
+from precede.checker.support.verdicts import Verdict
 from precede.models.catalog import CATALOG
 from .tasks import Outcome, Task, TaskContext, TaskResult, fast_java_startup
 
@@ -106,6 +107,7 @@ class CheckTask:
         result = model_check(replace(self.problem, properties=properties), context.show_progress)
         engine = "walks" if is_random else result.engine
         interrupted = is_interrupt(result.stopped)
+        # Random walks never complete the bound, so for them only an interruption counts as an early end.
         stopped = result.stopped if interrupted or (not is_random and not result.complete) else None
         return TaskResult(engine, self._outcomes(result), self.bound, result.seconds, stopped=stopped)
 
@@ -153,11 +155,13 @@ class DirectedSearchTask:
         properties = select_properties(names, loaded.model, loaded.name)
         result = find_violations(loaded, self.problem.bounds, properties, runs=self.runs, seed=self.seed,
                                  seconds=self.time_limit, on_text=context.show_text)  # fmt: skip
-        outcomes = {name: Outcome("incomplete") for name in names}
+        outcomes = {name: Outcome(Verdict.INCOMPLETE) for name in names}
         for name, found in result.violations.items():
             trace = found.trace
             why = trace.violation.explanation if trace.violation else ""
-            outcomes[name] = Outcome("violated", len(trace.steps), explanation=why, trace=partial(_identity, trace))
+            outcomes[name] = Outcome(
+                Verdict.VIOLATED, len(trace.steps), explanation=why, trace=partial(_identity, trace)
+            )
         stopped = result.statistics.stopped if is_interrupt(result.statistics.stopped) else None
         return TaskResult("seek", outcomes, self.bound, result.statistics.seconds, stopped=stopped)
 
@@ -189,14 +193,14 @@ class StarvationTask:
 
         found = measure_starvation(self.problem.calls, self.later, on_progress=context.show_progress)
         outcomes = {
-            "silence ends": Outcome("violated" if found.is_endless else "holds"),
-            "others cannot prolong it": Outcome("violated" if found.grows else "holds"),
+            "silence ends": Outcome(Verdict.VIOLATED if found.is_endless else Verdict.HOLDS),
+            "others cannot prolong it": Outcome(Verdict.VIOLATED if found.grows else Verdict.HOLDS),
         }
         for sends, rounds in enumerate(found.rounds):
-            measured = Outcome("violated") if rounds == inf else Outcome("measured", figure=int(rounds))
+            measured = Outcome(Verdict.VIOLATED) if rounds == inf else Outcome("measured", figure=int(rounds))
             outcomes[f"rounds with {sends} sends"] = measured
         if found.stopped:
-            outcomes = dict.fromkeys(outcomes, Outcome("incomplete"))
+            outcomes = dict.fromkeys(outcomes, Outcome(Verdict.INCOMPLETE))
         return TaskResult("silence", outcomes, self.bound, found.seconds, stopped=found.stopped)
 
 
@@ -227,6 +231,13 @@ def collect_behaviours(problem: Problem, on_progress: Callable[[Progress], None]
         return Behaviours(vectors, None if search.complete else monitor.reason or INTERRUPTED)
 
 
+class ComparisonVerdicts(NamedTuple):
+    """The words for the two outcomes of a comparison."""
+
+    if_equal: str
+    if_different: str
+
+
 @dataclass(frozen=True)
 class BehaviourTask:
     """Checks whether two algorithms reach the same causal pasts. Unlike `CompareTask`, it accepts any model."""
@@ -252,8 +263,8 @@ class BehaviourTask:
         text = f"{len(mine.vectors):,} vectors of pasts, {more:,} of them not there; {less:,} there only"
         stopped = mine.stopped or other.stopped
         verdicts = comparison_verdicts(self.problem.calls.loaded, self.against.calls.loaded)
-        verdict = "incomplete" if stopped else verdicts[1] if more or less else verdicts[0]
-        outcomes = {"behaviour": Outcome(verdict, explanation=text)}
+        verdict = verdicts.if_equal if mine.vectors == other.vectors else verdicts.if_different
+        outcomes = {"behaviour": Outcome(Verdict.INCOMPLETE if stopped else verdict, explanation=text)}
         return TaskResult("behaviour", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)
 
 
@@ -288,22 +299,26 @@ class CompareTask:
         stopped = None if found.complete else found.stopped
         return TaskResult("compare", outcomes, self.bound, found.seconds, stopped=stopped)
 
-    def _outcome_for(self, comparison: Comparison, quantity: str, verdicts: tuple[str, str]) -> Outcome:
+    def _outcome_for(self, comparison: Comparison, quantity: str, verdicts: ComparisonVerdicts) -> Outcome:
         if quantity in comparison.measures and comparison.measures[quantity] is None:
-            return Outcome("not applicable")
+            return Outcome(Verdict.NOT_APPLICABLE)
         differences = [d for name, _, d in comparison.differences() if name == quantity]
         if not differences:
-            return Outcome(verdicts[0] if comparison.complete else "incomplete")
+            return Outcome(verdicts.if_equal if comparison.complete else Verdict.INCOMPLETE)
         shortest = min(differences, key=lambda d: len(d.schedule or ()))
         schedule = shortest.schedule or ()
         trace = partial(record_trace, comparison.calls, self.problem.bounds, schedule, source="precede compare")
-        return Outcome(verdicts[1], len(schedule), explanation=shortest.explanation, shortest=True, trace=trace)
+        return Outcome(
+            verdicts.if_different, len(schedule), explanation=shortest.explanation, shortest=True, trace=trace
+        )
 
 
-def comparison_verdicts(a: LoadedModel, b: LoadedModel) -> tuple[str, str]:
+def comparison_verdicts(a: LoadedModel, b: LoadedModel) -> ComparisonVerdicts:
     """Return ("same", "differs") for two readings of one algorithm, and ("holds", "violated") for two algorithms."""
     names = {base if (base := model.name.partition("@")[0]) in CATALOG else model.name for model in (a, b)}
-    return ("same", "differs") if len(names) == 1 else ("holds", "violated")
+    if len(names) == 1:
+        return ComparisonVerdicts("same", "differs")
+    return ComparisonVerdicts(Verdict.HOLDS, Verdict.VIOLATED)
 
 
 @dataclass(frozen=True)
@@ -334,11 +349,11 @@ class SizesTask:
             measured = found.signals if name.startswith("signal") else found.packets
             spread = measured.units if name.endswith("units") else measured.bytes
             if spread is None:
-                outcomes[name] = Outcome("not applicable")
+                outcomes[name] = Outcome(Verdict.NOT_APPLICABLE)
                 continue
             largest = found.largest if found.largest and found.largest.measure == name else None
             outcomes[name] = Outcome(
-                "measured" if found.complete else "incomplete",
+                "measured" if found.complete else Verdict.INCOMPLETE,
                 figure=spread.largest if found.complete else None,
                 explanation=f"{spread.count:,} distinct ones, {spread.mean:.2f} on average",
                 shortest=True,
@@ -503,7 +518,8 @@ class MinimalityTask:
             self.calls, self.bounds, **options, on_progress=context.show_progress, on_text=context.show_text
         )
         document = found.as_json()
-        verdict = document["verdict"] if document["complete"] or document["verdict"] == "violated" else "incomplete"
+        is_decided = document["complete"] or document["verdict"] == Verdict.VIOLATED
+        verdict = document["verdict"] if is_decided else Verdict.INCOMPLETE
         text = "; ".join(document[k]["explanation"] for k in ("missing", "redundant") if document[k]["explanation"])
         outcome = Outcome(verdict, explanation=text)
         return TaskResult("Z3", {"minimal": outcome}, self.bound, time.perf_counter() - started, stopped=found.stopped)
@@ -543,12 +559,15 @@ class TlcTask:
             with fast_java_startup():
                 found = run_entry(run, on_progress=context.show_progress)
         except EnvironmentProblem as error:
-            return TaskResult("TLC", dict.fromkeys(names, Outcome("incomplete")), self.bound, 0.0, stopped=str(error))
+            return TaskResult(
+                "TLC", dict.fromkeys(names, Outcome(Verdict.INCOMPLETE)), self.bound, 0.0, stopped=str(error)
+            )
         tlc, outcomes = found.tlc, {}
         for name in (*run.properties, *run.temporal):
-            decided = tlc.verdict != "violated" or tlc.violated_property == name
-            verdict = tlc.verdict if decided and not found.differences else "incomplete"
-            steps = tlc.trace_length if verdict == "violated" else None
+            # TLC ends at the first violation, which leaves the other properties undecided.
+            decided = tlc.verdict != Verdict.VIOLATED or tlc.violated_property == name
+            verdict = tlc.verdict if decided and not found.differences else Verdict.INCOMPLETE
+            steps = tlc.trace_length if verdict == Verdict.VIOLATED else None
             outcomes[name] = Outcome(verdict, steps, explanation="; ".join(found.differences), shortest=True)
         stopped = "; ".join(found.differences) or tlc.stopped
         return TaskResult("TLC", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)
@@ -587,7 +606,7 @@ class StudyTask:
             _, rows, _ = load_rows(out)
             missing = len(points) - len(rows)
             found = list(evaluate_claims(rows))
-        verdicts = {"holds": "holds", "fails": "violated", "open": "open"}
-        outcomes = {r.claim: Outcome(verdicts.get(r.verdict, "incomplete"), explanation=r.figures) for r in found}
+        verdicts = {"holds": Verdict.HOLDS, "fails": Verdict.VIOLATED, "open": "open"}
+        outcomes = {r.claim: Outcome(verdicts.get(r.verdict, Verdict.INCOMPLETE), explanation=r.figures) for r in found}
         stopped = f"{missing} points are missing" if missing else None
         return TaskResult("simulation", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)

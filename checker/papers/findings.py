@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from precede.checker.support.errors import SpecificationError
+from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from .counterexample_files import find_stored_trace
 from .loader import load_registry, select_rows
@@ -192,6 +193,7 @@ def format_reading(row: RegistryRow) -> str:
 def escape_markdown(text: str) -> str:
     """Escape text for Markdown, except between backticks."""
     parts = text.split("`")
+    # Every second part lies between backticks.
     parts[::2] = [part.replace("*", "\\*").replace("<", "&lt;") for part in parts[::2]]
     return "`".join(parts)
 
@@ -213,7 +215,7 @@ def format_row_verdict(row: RegistryRow) -> str:
         steps = next((e.steps for e in violations if e.steps is not None), None)
         if steps is not None:
             fewest = " (perhaps not the fewest)" if evidence.is_search else ""
-            text = f"refuted, {steps} step{'' if steps == 1 else 's'}{fewest}"
+            text = f"refuted, {counted(steps, 'step')}{fewest}"
     return f"{text} ({row.sense})" if row.sense else text
 
 

@@ -54,8 +54,10 @@ def select_rows(rows: Iterable[RegistryRow], words: Sequence[str]) -> tuple[Regi
 
 
 def _matches_prefix(prefix: str, id: str) -> bool:
-    rest = id.lower().removeprefix(prefix.lower())
-    return rest != id.lower() and not (rest[:1].isdigit() and prefix[-1:].isdigit())
+    if not prefix or not id.lower().startswith(prefix.lower()):
+        return False
+    splits_number = prefix[-1].isdigit() and id[len(prefix) :][:1].isdigit()
+    return not splits_number
 
 
 def parse_rows(text: str, file: str) -> list[RegistryRow]:
@@ -108,7 +110,7 @@ def _parse_row(entry: Mapping[str, Any], questions: Mapping[str, str], file: str
 def _parse_evidence(entry: Mapping[str, Any], where: str) -> Evidence:
     _require_known_keys(entry, EVIDENCE_KEYS, where)
     run, expect = entry.get("run"), entry.get("expect")
-    if not isinstance(run, str) or run.split(maxsplit=1)[:1] not in [[engine] for engine in EVIDENCE_COMMANDS]:
+    if not isinstance(run, str) or next(iter(run.split()), "") not in EVIDENCE_COMMANDS:
         raise SpecificationError(f"{where}: run is a command that starts with one of {', '.join(EVIDENCE_COMMANDS)}")
     if not isinstance(expect, dict) or not expect:
         raise SpecificationError(f'{where}: expect says what must be found, such as {{ CausalOrder = "violated 6" }}')

@@ -15,6 +15,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import quote
 
 from precede.checker.core.result import ReceiveEvent
@@ -104,8 +105,9 @@ def render_pages(rows: Sequence[RegistryRow], parse_task: TaskParser, top: str =
     file_of = {row.id: next((p.file for p in overview.papers if p.includes(row)), OTHERS_FILE) for row in rows}
 
     def link_citation(citation: re.Match[str]) -> str:
-        first = resolve_citation(rows, citation[1], citation[2])[0]
-        return f"[{citation[2]}]({file_of[first.id]}#{anchor_id(first).lower()})"
+        sign, id = citation.groups()
+        first = resolve_citation(rows, sign, id)[0]
+        return f"[{id}]({file_of[first.id]}#{anchor_id(first).lower()})"
 
     def finish_page(lines: Iterable[str]) -> str:
         text = CITATION.sub(link_citation, "\n".join([GENERATED_NOTICE, "", *lines]))
@@ -188,7 +190,7 @@ def _inquiry_section(inquiry: Inquiry) -> Iterator[str]:
 def _cite_paper(paper: PaperText) -> str:
     if not paper.reconstructed_from:
         return f"{PAPERS[f'C-{paper.prefix}'].title}."
-    citation = _manual_section(paper.model)[1].partition(" Reconstructed.")[0]
+    citation = _read_manual_section(paper.model).citation.partition(" Reconstructed.")[0]
     return (
         f"{citation}\n\n**We have not read this paper.** We reconstructed the algorithm from "
         f"{paper.reconstructed_from}, and every result below is about that reconstruction. {RECONSTRUCTION_DISCLAIMER}"
@@ -209,7 +211,7 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
         "share the labels below ([notation](TOP/models/pseudocode.md)). "
         f"`precede step {paper.model} --open` lets you run the algorithm by hand.\n"
     )
-    yield _manual_section(paper.model)[2]
+    yield _read_manual_section(paper.model).pseudo_code
     yield "## What holds\n"
     yield paper.results
     if paper.refutations:
@@ -253,11 +255,17 @@ def _claim_and_reading_tables(rows: Sequence[RegistryRow], parse_task: TaskParse
     yield from readings_tables(rows, parse_task)
 
 
-def _manual_section(model: str) -> list[str]:
-    """Return the model's section of models/pseudocode.md in three parts: heading, citation and pseudo-code."""
+class _ManualSection(NamedTuple):
+    heading: str
+    citation: str
+    pseudo_code: str
+
+
+def _read_manual_section(model: str) -> _ManualSection:
+    """Return the model's section of models/pseudocode.md."""
     manual = (ROOT / "models" / "pseudocode.md").read_text(encoding="utf-8")
     (section,) = [part for part in manual.split("\n## ") if part.startswith(f"`{model}`:")]
-    return section.split("\n\n", 2)
+    return _ManualSection(*section.split("\n\n", 2))
 
 
 def _count_verdicts(rows: Iterable[RegistryRow]) -> str:

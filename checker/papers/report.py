@@ -6,8 +6,8 @@ a list of commands with expected outcomes. The fields of a row are the keys of r
 statement true, and `tried` says what was checked.
 
 A `DecidedRow` adds the results. `carried` holds all executed evidence, `deciding` the part that counts towards the
-verdict, and `whole` says that no deciding evidence was skipped. `refuting` is (evidence, property name, outcome) for
-the first violation, and `aspects` has separate verdicts on causal order, delivery and so on.
+verdict, and `whole` says that no deciding evidence was skipped. `refuting` is the first violation, and `aspects` has
+separate verdicts on causal order, delivery and so on.
 """
 
 from __future__ import annotations
@@ -48,9 +48,11 @@ def summary_table(rows: Sequence[DecidedRow]) -> list[list[Cell]]:
     lines: list[list[Cell]] = [["row", "about", "verdict", "steps", "engine", "time"]]
     for decided in rows:
         refutation = decided.refuting
-        steps = "" if refutation is None or refutation[2].steps is None else f"{refutation[2].steps}"
+        steps = "" if refutation is None or refutation.outcome.steps is None else f"{refutation.outcome.steps}"
         verdict = style_verdict(decided.verdict) if decided.deciding else "not asked"
-        engines = ", ".join(decided.engines) + ("" if decided.whole else " (a part)" if decided.deciding else "")
+        engines = ", ".join(decided.engines)
+        if decided.deciding and not decided.whole:
+            engines += " (a part)"
         lines.append([decided.row.id, decided.row.about, verdict, steps, engines, f"{decided.seconds:.2f} s"])
     return lines
 
@@ -76,13 +78,7 @@ def detail_lines(decided: DecidedRow) -> Iterator[str]:
         yield f"  the source assumes: {assumed_by_paper(row)}"
         yield f"  what was read: {describe_sources(row)}"
     for executed in decided.carried:
-        yield f"  {executed.evidence.command or executed.evidence.run}"
-        yield f"    {_format_outcomes(executed)}"
-        for name, outcome in executed.outcomes.items():
-            if outcome.verdict in EXPLAINED_OUTCOMES and outcome.explanation:
-                yield f"      {name}: {add_claim_statement(name, outcome.explanation)}"
-        if executed.result.stopped:
-            yield f"    stopped early: {executed.result.stopped}"
+        yield from _evidence_lines(executed)
     for head, text in (("", row.why), ("repair: ", row.restores), ("tried: ", row.tried)):
         if text:
             yield f"  {head}{text}"
@@ -92,11 +88,24 @@ def detail_lines(decided: DecidedRow) -> Iterator[str]:
         yield f"  derived a second time, from the paper's pseudo-code alone: {row.derivation}"
 
 
+def _evidence_lines(executed: EvidenceResult) -> Iterator[str]:
+    yield f"  {executed.evidence.command or executed.evidence.run}"
+    yield f"    {_format_outcomes(executed)}"
+    for name, outcome in executed.outcomes.items():
+        if outcome.verdict in EXPLAINED_OUTCOMES and outcome.explanation:
+            yield f"      {name}: {add_claim_statement(name, outcome.explanation)}"
+    if executed.result.stopped:
+        yield f"    stopped early: {executed.result.stopped}"
+
+
 def _format_outcomes(executed: EvidenceResult) -> str:
     outcomes = ", ".join(f"{name} {outcome.text}" for name, outcome in executed.outcomes.items())
     evidence = executed.evidence
-    remark = " (with the repair)" if evidence.repair else " (in another reading)" if evidence.other_reading else ""
-    return f"{executed.result.engine}, {executed.result.seconds:.2f} s: {outcomes}{remark}"
+    if evidence.repair:
+        outcomes += " (with the repair)"
+    elif evidence.other_reading:
+        outcomes += " (in another reading)"
+    return f"{executed.result.engine}, {executed.result.seconds:.2f} s: {outcomes}"
 
 
 def verdicts_to_json(
@@ -137,8 +146,8 @@ def row_to_json(decided: DecidedRow, trace_path: str | None) -> dict[str, Any]:
         "assumptions": list(decided.assumptions),
         "properties": {aspect.replace(" ", "_"): verdict for aspect, verdict in decided.aspects.items()},
         "witness": trace_path or (str(stored) if stored else None),
-        "steps": refutation[2].steps if refutation else None,
-        "smallest": refutation[2].shortest if refutation else None,
+        "steps": refutation.outcome.steps if refutation else None,
+        "smallest": refutation.outcome.shortest if refutation else None,
         "why": row.why or None,
         "restores": row.restores or None,
         "tried": row.tried or None,

@@ -87,17 +87,21 @@ def derive_verdict(row: RegistryRow, observations: Iterable[Observation]) -> str
     verdicts = {observation.verdict for observation in observations}
     if verdicts & set(NEGATIVE_OUTCOMES):
         return "open" if is_second_hand(row) else "refuted"
-    proofs = [observation.verdict for observation in observations if observation.engine == "prove"]
-    if proofs and set(proofs) == {"proved"}:
+    if {observation.verdict for observation in observations if observation.engine == "prove"} == {"proved"}:
         return "proved"
     if not row.is_claim and _has_no_effect(observations):
         return "no effect"
-    ignored = ("not applicable", "same", "differs")
-    explored = [o.verdict for o in observations if o.engine != "prove" and o.verdict not in ignored]
-    if explored and all(verdict in EXHAUSTIVE_OUTCOMES for verdict in explored):
-        return "holds up to"
-    compared = [observation.verdict for observation in observations if observation.verdict in ("same", "differs")]
-    return "holds up to" if row.is_claim and compared and set(compared) == {"same"} else "open"
+    return "holds up to" if _holds_within_bound(row, observations) else "open"
+
+
+def _holds_within_bound(row: RegistryRow, observations: list[Observation]) -> bool:
+    """Return whether all searches were exhaustive; or, for a claim, whether all comparisons found no difference."""
+    searched = {observation.verdict for observation in observations if observation.engine != "prove"}
+    searched -= {"not applicable", "same", "differs"}
+    if searched and searched <= set(EXHAUSTIVE_OUTCOMES):
+        return True
+    compared = {observation.verdict for observation in observations} & {"same", "differs"}
+    return row.is_claim and compared == {"same"}
 
 
 def _has_no_effect(observations: list[Observation]) -> bool:
@@ -121,13 +125,11 @@ def is_relevant(row: RegistryRow, observation: Observation) -> bool:
 def derive_aspect_verdicts(observations: Iterable[Observation]) -> dict[str, str | None]:
     """Return the verdict on each aspect: refuted before open before proved before holds up to; None if unchecked."""
     observations = list(observations)
-    found = _verdicts_by_aspect(observation for observation in observations if not observation.is_inconclusive)
+    conclusive = _verdicts_by_aspect(observation for observation in observations if not observation.is_inconclusive)
+    attempted = _verdicts_by_aspect(observations)
     order = ("refuted", "open", "proved", "holds up to")
-    verdicts = {aspect: next((w for w in order if w in words), None) for aspect, words in found.items()}
-    return {
-        aspect: verdict or ("open" if _verdicts_by_aspect(observations)[aspect] else None)
-        for aspect, verdict in verdicts.items()
-    }
+    # An aspect for which only a random search ran, without a finding, is open.
+    return {aspect: min(conclusive[aspect] or attempted[aspect], key=order.index, default=None) for aspect in ASPECTS}
 
 
 def _verdicts_by_aspect(observations: Iterable[Observation]) -> dict[str, set[str]]:

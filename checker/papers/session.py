@@ -42,6 +42,14 @@ class EvidenceResult:
                 yield name, expected.text, self.outcomes[name].text
 
 
+class RefutingOutcome(NamedTuple):
+    """A violation that refutes a row: the `executed` evidence, the `name` of the violated property, and its outcome."""
+
+    executed: EvidenceResult
+    name: str
+    outcome: Outcome
+
+
 @dataclass(frozen=True)
 class DecidedRow:
     """A row with the results of its executed evidence, `carried`. A quick session executes only part of the
@@ -53,12 +61,12 @@ class DecidedRow:
     @property
     def deciding(self) -> tuple[EvidenceResult, ...]:
         """The evidence that decides the row, without that for repairs and other readings."""
-        return tuple(c for c in self.carried if c.evidence.decides)
+        return tuple(executed for executed in self.carried if executed.evidence.decides)
 
     @property
     def answers(self) -> list[Observation]:
         """The observations that the verdict rests on."""
-        return [observation for c in self.deciding for observation in c.observations()]
+        return [observation for executed in self.deciding for observation in executed.observations()]
 
     @property
     def verdict(self) -> str:
@@ -78,41 +86,42 @@ class DecidedRow:
     @property
     def engines(self) -> tuple[str, ...]:
         """The engines of the deciding evidence."""
-        return tuple(dict.fromkeys(c.result.engine for c in self.deciding))
+        return tuple(dict.fromkeys(executed.result.engine for executed in self.deciding))
 
     @property
     def bounds(self) -> tuple[str, ...]:
         """The bounds on which the verdict rests: those of the refuting evidence, or else of all deciding evidence."""
         refutation = self.refuting
-        carried = self.deciding if refutation is None else (refutation[0],)
-        return tuple(dict.fromkeys(c.result.bound for c in carried if c.result.bound is not None))
+        carried = self.deciding if refutation is None else (refutation.executed,)
+        return tuple(dict.fromkeys(executed.result.bound for executed in carried if executed.result.bound is not None))
 
     @property
     def assumptions(self) -> tuple[str, ...]:
         """The assumptions from the registry and from the proofs."""
-        return tuple(dict.fromkeys((*self.row.assumptions, *(a for c in self.deciding for a in c.result.assumptions))))
+        of_proofs = [assumption for executed in self.deciding for assumption in executed.result.assumptions]
+        return tuple(dict.fromkeys([*self.row.assumptions, *of_proofs]))
 
     @property
-    def refuting(self) -> tuple[EvidenceResult, str, Outcome] | None:
-        """The first violation that has a trace, as (evidence result, property name, outcome); None if there is none."""
-        for c in self.deciding:
-            for observation in c.observations():
-                outcome = c.outcomes[observation.name]
+    def refuting(self) -> RefutingOutcome | None:
+        """The first violation that has a trace; None if there is none."""
+        for executed in self.deciding:
+            for observation in executed.observations():
+                outcome = executed.outcomes[observation.name]
                 if is_relevant(self.row, observation) and outcome.verdict == "violated" and outcome.trace is not None:
-                    return c, observation.name, outcome
+                    return RefutingOutcome(executed, observation.name, outcome)
         return None
 
     @property
     def seconds(self) -> float:
         """The engines' running time. A shared run counts in every row that uses it."""
-        return sum(c.result.seconds for c in self.carried)
+        return sum(executed.result.seconds for executed in self.carried)
 
     def differences(self) -> list[tuple[str, str, str]]:
         """Return (field, expected, found) for each result that differs from the registry."""
         found = [
-            (f"`{c.evidence.run}`, {name}", expected, text)
-            for c in self.carried
-            for name, expected, text in c.differences()
+            (f"`{executed.evidence.run}`, {name}", expected, text)
+            for executed in self.carried
+            for name, expected, text in executed.differences()
         ]
         if self.whole and self.verdict != self.row.verdict:
             found.append(("verdict", self.row.verdict, self.verdict))

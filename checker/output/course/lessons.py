@@ -112,9 +112,10 @@ def _scenario_source(lines: list[list[str]]) -> str:
     script = [f"processes {max(_process_number(word) for line in lines for word in line if word in PEOPLE)}"]
     for i, (who, verb, name, *rest) in enumerate(lines):
         if verb == "sends":
-            dests = ", ".join(str(_process_number(person)) for person in rest[1:])
-            seen = ", ".join(line[2] for line in lines[:i] if line[:2] == [who, "delivers"])
-            script.append(f"{name}: {_process_number(who)} -> {dests}{f' after {seen}' if seen else ''}")
+            dests = ", ".join(str(_process_number(word)) for word in rest if word != "to")
+            seen = [message for actor, action, message, *_ in lines[:i] if (actor, action) == (who, "delivers")]
+            condition = f" after {', '.join(seen)}" if seen else ""
+            script.append(f"{name}: {_process_number(who)} -> {dests}{condition}")
     return "\n".join(script)
 
 

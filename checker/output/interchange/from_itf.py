@@ -83,21 +83,25 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
     except TraceFormatError as error:
         raise EnvironmentProblem(f"not an ITF trace of precede: {error}") from None
     loaded = load_trace_model(head, model)
-    scenario = None if head.scenario is None else parse_scenario(head.scenario[1], printable(head.scenario[0]))
-    v = head.violation
-    counterexample = (
-        None if v is None else Counterexample(schedule, v.explanation, v.process, v.message, v.before, v.loop)
-    )
+    scenario = None
+    if head.scenario is not None:
+        name, text = head.scenario
+        scenario = parse_scenario(text, printable(name))
+    stated, counterexample = head.violation, None
+    if stated is not None:
+        counterexample = Counterexample(
+            schedule, stated.explanation, stated.process, stated.message, stated.before, stated.loop
+        )
     trace = record_trace(
-        ModelCalls(loaded, head.bounds), head.bounds, schedule, property=v.property if v else None,
+        ModelCalls(loaded, head.bounds), head.bounds, schedule, property=stated.property if stated else None,
         witness=counterexample, scenario=scenario, source=head.source,
         classes=None if '"class": ' in json.dumps(itf["states"]) else frozenset(),  # older files name no classes
     )  # fmt: skip
-    if v is not None and v.step is not None and trace.violation is not None:
-        trace = replace(trace, violation=replace(trace.violation, step=v.step))
+    if stated is not None and stated.step is not None and trace.violation is not None:
+        trace = replace(trace, violation=replace(trace.violation, step=stated.step))
     _check_states(trace, itf)
-    if v is not None and replay(trace, model).violation == "gone":
-        raise EnvironmentProblem(f"the run of the ITF trace does not violate {printable(v.property)}")
+    if stated is not None and replay(trace, model).violation == "gone":
+        raise EnvironmentProblem(f"the run of the ITF trace does not violate {printable(stated.property)}")
     return trace
 
 
@@ -158,7 +162,7 @@ def _check_states(trace: Trace, itf: dict[str, Any]) -> None:
     """Raise EnvironmentProblem if the file's states differ from those of the replayed trace."""
     states = [{"#map": [[p, to_itf_value(own)] for p, own in enumerate(s.states, 1)]} for s in global_states(trace)]
     if "varTypes" in itf["#meta"]:  # older versions wrote values without types
-        states = infer_type(states)[1]
+        _, states = infer_type(states)
     for number, (expected, written) in enumerate(zip(states, itf["states"], strict=True)):
         if _parse_value(written.get("states"), 0) != _parse_value(expected, 0):
             raise EnvironmentProblem(f"state {number} of the ITF trace is not that of the model after the same steps")

@@ -24,6 +24,7 @@ from precede.checker.core.trace.values import Value
 from .states import GlobalState, global_states
 
 TypedValues = tuple[str, list[Any]]
+"""The name of a type, and values in the form that this type demands."""
 
 
 def infer_type(values: Sequence[Any]) -> TypedValues:
@@ -42,9 +43,7 @@ def infer_type(values: Sequence[Any]) -> TypedValues:
         member, sets = _type_members([value["#set"] for value in values])
         return f"Set({member})", [{"#set": members} for members in sets]
     if shape == "#map":
-        (key, keys), (item, items) = (_type_members([[pair[i] for pair in v["#map"]] for v in values]) for i in (0, 1))
-        pairs = (zip(*both, strict=True) for both in zip(keys, items, strict=True))
-        return f"({key} -> {item})", [{"#map": list(map(list, some))} for some in pairs]
+        return _type_maps([value["#map"] for value in values])
     if shape == "#tup":
         return _type_tuples([value["#tup"] for value in values])
     return _type_records({name: infer_type([value[name] for value in values]) for name in values[0]})
@@ -71,6 +70,16 @@ def _type_members(collections: Sequence[Sequence[Any]]) -> TypedValues:
 def _type_sequences(collections: Sequence[Sequence[Any]]) -> TypedValues:
     member, found = _type_members(collections)
     return f"Seq({member})", found
+
+
+def _type_maps(maps: Sequence[Sequence[Any]]) -> TypedValues:
+    """Type maps, each a list of [key, value] pairs."""
+    key_type, keys = _type_members([[key for key, _ in pairs] for pairs in maps])
+    value_type, values = _type_members([[value for _, value in pairs] for pairs in maps])
+    typed = [
+        {"#map": [list(pair) for pair in zip(*columns, strict=True)]} for columns in zip(keys, values, strict=True)
+    ]
+    return f"({key_type} -> {value_type})", typed
 
 
 def _type_tuples(tuples: Sequence[Sequence[Any]]) -> TypedValues:
@@ -126,8 +135,10 @@ def to_itf(trace: Trace) -> str:
     head: dict[str, Any] = {"#meta": meta, "vars": list(types)}
     if trace.loop is not None:
         head["loop"] = trace.loop
+    # Write each state on one line, inside the object of the head.
+    open_head = json.dumps(head, indent=1).removesuffix("\n}")
     states = ",\n  ".join(map(json.dumps, rows))
-    return f'{json.dumps(head, indent=1)[:-2]},\n "states": [\n  {states}\n ]\n}}\n'
+    return f'{open_head},\n "states": [\n  {states}\n ]\n}}\n'
 
 
 def to_itf_value(encoded: Value) -> Any:

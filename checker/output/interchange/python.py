@@ -117,16 +117,16 @@ def _event_source(event: Event) -> str:
     if isinstance(event, SendEvent):
         more = f", {event.alternative}" if event.alternative else ""
         return f"SendEvent({event.process}, {_value_source(event.dests)}{more})"
-    arguments = _arguments(event, 2) if isinstance(event, ReceiveEvent | FaultEvent) else list(map(repr, event))
+    arguments = _arguments(event) if isinstance(event, ReceiveEvent | FaultEvent) else list(map(repr, event))
     return f"{type(event).__name__}({', '.join(arguments)})"
 
 
-def _arguments(event: ReceiveEvent | FaultEvent, needed: int) -> list[str]:
+def _arguments(event: ReceiveEvent | FaultEvent) -> list[str]:
     """Return the event's arguments as source code, omitting trailing defaults."""
-    values, defaults = list(event), list(event._field_defaults.values())
-    while len(values) > needed and values[-1] == defaults[len(values) - 1 - needed]:
-        values.pop()
-    return [repr(value) for value in values]
+    fields, defaults = list(event._fields), event._field_defaults
+    while fields[-1] in defaults and getattr(event, fields[-1]) == defaults[fields[-1]]:
+        fields.pop()
+    return [repr(getattr(event, field)) for field in fields]
 
 
 def _value_source(value: object) -> str:

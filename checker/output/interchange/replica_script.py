@@ -92,11 +92,9 @@ def _define_command(trace: Trace, model: str | None) -> list[str]:
 def _list_steps(trace: Trace) -> list[str]:
     """Return a statement for each step. Updates are passed on as the wrapper makes them."""
     inputs = {one.step: one.input for one in trace.program.exchanges} if trace.program else {}
-    lines = [
-        f"replica{me} = Replica({me})"
-        for me in sorted({p for s in trace.steps for p in s.processes} | {*trace.compared})
-    ]
-    bodies: dict[int, str] = {}
+    replicas = {process for step in trace.steps for process in step.processes} | set(trace.compared)
+    lines = [f"replica{me} = Replica({me})" for me in sorted(replicas)]
+    bodies: dict[int, str] = {}  # for each packet, the script's expression for its content
     for number, (step, move) in enumerate(list_moves(trace), 1):
         if move.kind in ("duplicate", "lose"):
             bodies |= {packet.number: bodies[step.taken or 0] for packet in step.packets}
@@ -107,11 +105,13 @@ def _list_steps(trace: Trace) -> list[str]:
             call = f"receive({bodies[step.taken or 0]}, {move.sender})" if move.sender else "reload()"
         variable = f"update{number}" if step.is_send else f"packets{number}"
         bodies |= {p.number: variable if step.is_send else f"{variable}[{i}]" for i, p in enumerate(step.packets)}
-        lines.append(f"{f'{variable} = ' if step.packets else ''}replica{move.replica}.{call}")
+        statement = f"replica{move.replica}.{call}"
+        lines.append(f"{variable} = {statement}" if step.packets else statement)
     return lines
 
 
 def _conclude(trace: Trace) -> list[str]:
+    """Return the script's last lines, which exit with 1 if the views show the bug."""
     violation = trace.violation
     if violation is None or violation.property == NO_FAILURE:
         return ['print("nothing failed")']

@@ -64,14 +64,17 @@ def to_message_trace(trace: TlaTrace, global_steps: bool = True) -> Trace:
     builder, loop, is_renumbered = _StepBuilder(messages), None, False
     for step in range(len(trace.states)):
         builder.add_events(step, trace.actions[step - 1].name if step else "", global_steps)
-        loop = len(builder.steps) if step == trace.loop else loop
+        if step == trace.loop:
+            loop = len(builder.steps)
         is_renumbered |= len(builder.steps) != step
     violation = None
     if trace.failure is not None:
-        early, late = (
-            (builder.ids[copy.message] for copy in messages.overtaking) if messages.overtaking else (None, None)
-        )
-        sentence, loop = summarize(trace, messages), None if loop == len(builder.steps) else loop
+        early = late = None
+        if messages.overtaking:
+            early, late = (builder.ids[copy.message] for copy in messages.overtaking)
+        if loop == len(builder.steps):  # the cycle has no step that the diagram shows
+            loop = None
+        sentence = summarize(trace, messages)
         violation = Violation(trace.failure.title, sentence, None, early, late, loop)
     count = len(messages.processes)
     names = DisplayNames(tuple(messages.processes), {builder.ids[c.message]: c.label for c in messages.copies})
@@ -102,31 +105,40 @@ class _StepBuilder:
         """Add the receipts of a step, then its sends. A receipt and the receiver's replies stay one step."""
         first = len(self.steps)
         for copy in self.messages.ended_in[step]:
-            packet, message = self.packets[copy], self._message(copy)
-            if copy.lost:
-                self.steps.append(TraceStep(FaultEvent("lose", packet.to, packet.sender, 0), message, packet.number))
-            else:
-                id, here = self.ids[copy.message], (TraceState(packet.to, None),)
-                event = ReceiveEvent(packet.to, id)
-                self.steps.append(TraceStep(event, message, packet.number, delivered=((id, packet.to),), states=here))
+            self._add_receipt_or_loss(copy)
         for copy in self.messages.sent_in[step]:
-            sender, to, message = self.numbers[copy.sender], self.numbers[copy.receiver], self._message(copy)
-            packet = self.packets[copy] = TracePacket(len(self.packets) + 1, sender, to, self.ids[copy.message], None)
-            last = self.steps[-1] if len(self.steps) > first else None
-            if copy.original:
-                taken = self.packets[copy.original].number
-                self.steps.append(TraceStep(FaultEvent("duplicate", to, sender, 0), message, taken, packets=(packet,)))
-            elif last and last.process == sender and (last.kind == "receive" or last.message == message):
-                self.steps[-1] = replace(last, packets=(*last.packets, packet))
-            else:
-                here = (TraceState(sender, None),)
-                self.steps.append(TraceStep(SendEvent(sender, message.dests), message, packets=(packet,), states=here))
+            self._add_send(copy, last=self.steps[-1] if len(self.steps) > first else None)
         if step and len(self.steps) == first:
-            actors = [self.numbers[name] for name in self.messages.actors[step - 1]]
-            states = tuple(TraceState(process, None) for process in actors or self.numbers.values())
-            if actors or global_steps:
-                own = InternalEvent(actors[0], 0) if actors else JointEvent(0)
-                self.steps.append(TraceStep(own, called=action, states=states))
+            self._add_step_without_messages(step, action, global_steps)
+
+    def _add_receipt_or_loss(self, copy: Copy) -> None:
+        packet, message = self.packets[copy], self._message(copy)
+        if copy.lost:
+            self.steps.append(TraceStep(FaultEvent("lose", packet.to, packet.sender, 0), message, packet.number))
+        else:
+            id, here = self.ids[copy.message], (TraceState(packet.to, None),)
+            event = ReceiveEvent(packet.to, id)
+            self.steps.append(TraceStep(event, message, packet.number, delivered=((id, packet.to),), states=here))
+
+    def _add_send(self, copy: Copy, last: TraceStep | None) -> None:
+        """Add a copy. `last` is the previous event of the same TLA+ step, which a reply or a multicast's copy joins."""
+        sender, to, message = self.numbers[copy.sender], self.numbers[copy.receiver], self._message(copy)
+        packet = self.packets[copy] = TracePacket(len(self.packets) + 1, sender, to, self.ids[copy.message], None)
+        if copy.original:
+            taken = self.packets[copy.original].number
+            self.steps.append(TraceStep(FaultEvent("duplicate", to, sender, 0), message, taken, packets=(packet,)))
+        elif last and last.process == sender and (last.kind == "receive" or last.message == message):
+            self.steps[-1] = replace(last, packets=(*last.packets, packet))
+        else:
+            here = (TraceState(sender, None),)
+            self.steps.append(TraceStep(SendEvent(sender, message.dests), message, packets=(packet,), states=here))
+
+    def _add_step_without_messages(self, step: int, action: str, global_steps: bool) -> None:
+        actors = [self.numbers[name] for name in self.messages.actors[step - 1]]
+        states = tuple(TraceState(process, None) for process in actors or self.numbers.values())
+        if actors or global_steps:
+            own = InternalEvent(actors[0], 0) if actors else JointEvent(0)
+            self.steps.append(TraceStep(own, called=action, states=states))
 
     def _message(self, copy: Copy) -> Message:
         return Message(*self.ids[copy.message], frozenset(self.dests[copy.message]))

@@ -32,6 +32,9 @@ from precede.checker.tlc.values import Function, Value
 from .from_itf import MAX_FILE_BYTES, is_precede_itf, parse_spec_states, read_itf, read_json, trace_from_precede_itf
 from .from_tlc import read_output, trace_from_itf, trace_from_json_dump, trace_from_text
 
+JSON_START = re.compile(r'\s*(?:\{\s*["}]|\[\s*[\[\]{"])')
+"""The start of a JSON object or array. A bracket alone does not suffice, since a log may begin with "[INFO]"."""
+
 
 def import_trace(file: Path, model: str | None, build_problem: Callable[[], Problem]) -> Trace | TlaTrace:
     """Read an ITF file, TLC's output or TLC's JSON dump. With a `model`, the Python model replays the run.
@@ -39,7 +42,7 @@ def import_trace(file: Path, model: str | None, build_problem: Callable[[], Prob
     `build_problem` gives the model and the bounds; it is not called for an ITF file that precede exported.
     """
     name = file.name.partition(".")[0]
-    if not re.match(r'\s*(?:\{\s*["}]|\[\s*[\[\]{"])', read_text(file, "trace", MAX_FILE_BYTES)):
+    if not JSON_START.match(read_text(file, "trace", MAX_FILE_BYTES)):
         if model is None:
             return trace_from_text(file)
         output = read_tlc(file)
@@ -105,7 +108,8 @@ def read_tlc(path: Path) -> TlcTrace:
     output, _ = read_output(path)
     if len(output.trace) > MAX_STEPS + 1:
         raise EnvironmentProblem(f"{path}: {len(output.trace)} states are too many for a trace")
-    loop = len(output.trace) - 1 if output.stutters else None if output.back_to is None else output.back_to - 1
+    back_to = len(output.trace) if output.stutters else output.back_to
+    loop = None if back_to is None else back_to - 1
     return TlcTrace(output.trace, output.violated or None, loop)
 
 
@@ -119,7 +123,8 @@ def parse_dump(dump: object) -> list[dict[str, Any]] | None:
     pairs = dump["counterexample"].get("state")
     if not isinstance(pairs, list) or not pairs:
         raise EnvironmentProblem("TLC's counterexample has no states")
-    states = [pair[1] for pair in pairs if isinstance(pair, list) and len(pair) == 2 and isinstance(pair[1], dict)]
+    numbered = (pair for pair in pairs if isinstance(pair, list) and len(pair) == 2)
+    states = [state for _, state in numbered if isinstance(state, dict)]
     if len(states) < len(pairs) or len(states) > MAX_STEPS + 1:
         raise EnvironmentProblem(f"TLC's counterexample must have 1 to {MAX_STEPS + 1} states, each with its number")
     return states

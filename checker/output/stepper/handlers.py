@@ -78,7 +78,9 @@ def _find_violation(run: Run, schedule: Schedule, last: StepTaken) -> tuple[str,
     """Return the first monitored property of the model that fails after the step `last`, or None."""
     claims = {*run.calls.model.claims, *DELIVERY_STEP_PROPERTIES}
     for property in (name for name in MONITORED if name in claims):
-        if property in last.wrong if property in DELIVERY_STEP_PROPERTIES else is_violated_in_state(run, property):
+        is_per_step = property in DELIVERY_STEP_PROPERTIES
+        is_violated = property in last.wrong if is_per_step else is_violated_in_state(run, property)
+        if is_violated:
             return property, explain_violation(run, property, schedule, last)
     return None
 

@@ -85,7 +85,8 @@ def _render_execution(
         rows.append([*map(escape_html, (one["early"], one["process"], late, where, delay)), link])
     if rows:
         total = execution["early_deliveries"]
-        yield f"<h3>Violations{f': the first {len(rows)} of {total:,}; --out keeps more' * (total > len(rows))}</h3>"
+        remark = f": the first {len(rows)} of {total:,}; --out keeps more" if total > len(rows) else ""
+        yield f"<h3>Violations{remark}</h3>"
         yield _render_table(("message", "delivered at", "before", "in the log", "should have waited", "run"), rows)
     costs = []
     for name, cost in execution["control_information"].items():
@@ -107,4 +108,9 @@ def _render_table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
 
 
 def _render_paragraphs(lines: Iterable[str]) -> str:
-    return "".join(f"<p{' class=audit-detail' * line.startswith(' ')}>{escape_html(line)}</p>" for line in lines)
+    """Return a paragraph for each line. An indented line is a detail of the one before."""
+    paragraphs = []
+    for line in lines:
+        attribute = " class=audit-detail" if line.startswith(" ") else ""
+        paragraphs.append(f"<p{attribute}>{escape_html(line)}</p>")
+    return "".join(paragraphs)

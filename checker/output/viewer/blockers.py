@@ -57,48 +57,78 @@ def _accepts(model: Any, state: State, packet: Packet | Signal) -> bool:
     return isinstance(steps, Step) or any(True for _ in steps or ())
 
 
-def _find_blocking_numbers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
-    """Adjust the stored numbers to the packet's demands, one at a time, until the model accepts it."""
-    log: list[tuple[Blocker, int]] = []
-    is_mutable = count_changeable((state, packet))[0] > 0
+class _Comparison(NamedTuple):
+    """The model compared a carried number with a stored one, which must grow by `gap` for both sides to be equal."""
 
-    def watch_packet() -> Packet | Signal:
-        control = _map_ints(copy_value(packet.control), lambda n, path: _TracedInt.of(n, log, path, None, 0))
-        if not isinstance(packet, Packet):
-            return packet._replace(control=control)
-        number = _TracedInt.of(packet.message.number, log, NUMBER_PATH, None, 0)
-        return packet._replace(control=control, message=packet.message._replace(number=number))
+    blocker: Blocker
+    gap: int
 
-    watched, watched_state = watch_packet(), _map_ints(state, lambda n, path: _TracedInt.of(n, log, None, path, 1))
 
-    def accepts(gaps: Mapping[Blocker, int]) -> bool:
-        def adjust(number: int, path: Path) -> Any:
-            return _TracedInt.of(number + sum(gap for b, gap in gaps.items() if b.stored == path), log, None, path, 1)
+class _NumberExperiment:
+    """Offers a packet to a state in which some stored numbers are changed. `log` has the last offer's comparisons."""
 
-        if is_mutable:  # the model may change both
-            fresh = _map_ints(copy_value(state), adjust), watch_packet()
-            log.clear()
-            return _accepts(model, *fresh)
-        changed = _map_ints(state, adjust) if gaps and not hasattr(state, "_fields") else watched_state
+    def __init__(self, model: Model, state: State, packet: Packet | Signal) -> None:
+        self.model, self.state, self.packet = model, state, packet
+        self.log: list[_Comparison] = []
+        self._is_mutable = count_changeable((state, packet)).mutable > 0
+        self._traced_packet = self._trace_packet()
+        self._traced_state = _map_ints(state, self._trace_stored)
+
+    def accepts(self, gaps: Mapping[Blocker, int]) -> bool:
+        """Return whether the model accepts the packet after each blocker's stored number has grown by its gap."""
+        state = self._adjust_state(gaps)
+        packet = self._trace_packet() if self._is_mutable else self._traced_packet
+        self.log.clear()
+        return _accepts(self.model, state, packet)
+
+    def _adjust_state(self, gaps: Mapping[Blocker, int]) -> State:
+        def adjust(number: int, path: Path) -> int:
+            growth = sum(gap for blocker, gap in gaps.items() if blocker.stored == path)
+            return self._trace_stored(number + growth, path)
+
+        state = self.state
+        if self._is_mutable:  # the model may change it, so each offer needs a copy
+            return _map_ints(copy_value(state), adjust)
         if hasattr(state, "_fields"):  # copy only the fields that change: most states have a large one that does not
             names = {str(blocker.stored[0]) for blocker in gaps if blocker.stored}
-            changed = changed._replace(**{n: _map_ints(getattr(state, n), adjust, path=(n,)) for n in names})
-        log.clear()
-        return _accepts(model, changed, watched)
+            adjusted = {name: _map_ints(getattr(state, name), adjust, path=(name,)) for name in names}
+            return self._traced_state._replace(**adjusted)
+        return _map_ints(state, adjust) if gaps else self._traced_state
 
+    def _trace_packet(self) -> Packet | Signal:
+        packet = self.packet
+        control = _map_ints(copy_value(packet.control), self._trace_carried)
+        if not isinstance(packet, Packet):
+            return packet._replace(control=control)
+        number = self._trace_carried(packet.message.number, NUMBER_PATH)
+        return packet._replace(control=control, message=packet.message._replace(number=number))
+
+    def _trace_carried(self, number: int, path: Path) -> int:
+        return _TracedInt.of(number, self.log, carried=path, stored=None, sign=0)
+
+    def _trace_stored(self, number: int, path: Path) -> int:
+        return _TracedInt.of(number, self.log, carried=None, stored=path, sign=1)
+
+
+def _find_blocking_numbers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
+    """Adjust the stored numbers to the packet's demands, one at a time, until the model accepts it."""
+    experiment = _NumberExperiment(model, state, packet)
     gaps: dict[Blocker, int] = {}
     for _ in range(MAX_BLOCKERS):
-        if accepts(gaps):
+        if experiment.accepts(gaps):
             break
+        log = experiment.log
         if not log:
             return []
-        blocker, gap = next((entry for entry in reversed(log) if entry[1]), log[-1])
+        # A delivery condition stops at the first test that fails, so suspect the last comparison of unequal numbers.
+        blocker, gap = next((comparison for comparison in reversed(log) if comparison.gap), log[-1])
         gaps[blocker] = gaps.get(blocker, 0) + (gap or 1)  # equal numbers fail a strict comparison
     else:
         return []
+    # Keep only the changes without which the model refuses the packet.
     for blocker in list(gaps):
         rest = {other: gap for other, gap in gaps.items() if other != blocker}
-        if rest and accepts(rest):
+        if rest and experiment.accepts(rest):
             gaps = rest
     return list(gaps)
 
@@ -121,7 +151,7 @@ def _find_blocking_entries(model: Model, state: State, packet: Packet | Signal) 
 
 
 def _logging_comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
-    """Return a comparison method for `_TracedInt` that logs (blocker, required change of the stored number)."""
+    """Return a comparison method for `_TracedInt` that logs each comparison which may block the packet."""
 
     def method(self: _TracedInt, other: Any) -> Any:
         if not isinstance(other, int):
@@ -129,8 +159,10 @@ def _logging_comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, An
         difference = self.plus(other, -1)
         if difference.carried is not None and difference.stored is not None:
             gap = -int(difference) * difference.sign
-            if gap != 0 if compare in (operator.eq, operator.ne) else gap >= 0:
-                self.log.append((Blocker(difference.carried, difference.stored), gap))
+            # Stored counters only grow, so an inequality cannot block if the stored number is already the larger.
+            may_block = gap != 0 if compare in (operator.eq, operator.ne) else gap >= 0
+            if may_block:
+                self.log.append(_Comparison(Blocker(difference.carried, difference.stored), gap))
         return compare(int(self), int(other))
 
     return method
@@ -142,13 +174,14 @@ class _TracedInt(int):
     A comparison that involves both logs how much the stored number must grow to make the two sides equal.
     """
 
-    log: list[tuple[Blocker, int]]
+    log: list[_Comparison]
     carried: Path | None
     stored: Path | None
     sign: int
 
     @classmethod
-    def of(cls, n: int, log: list[tuple[Blocker, int]], carried: Path | None, stored: Path | None, sign: int) -> Any:
+    def of(cls, n: int, log: list[_Comparison], carried: Path | None, stored: Path | None, sign: int) -> _TracedInt:
+        """Return `n` with these origins."""
         number = cls(n)
         number.log, number.carried, number.stored, number.sign = log, carried, stored, sign
         return number
@@ -197,7 +230,10 @@ def _in_encoded_order(entries: frozenset[Any], _identity: tuple[int, ...]) -> li
 def _set_entries(value: Any, path: Path = ()) -> Iterator[Path]:
     """Yield the paths of the entries of the outermost sets in a value."""
     for key, part in _children(value, path):
-        yield from [(*path, key)] if isinstance(value, frozenset | set) else _set_entries(part, (*path, key))
+        if isinstance(value, frozenset | set):
+            yield (*path, key)
+        else:
+            yield from _set_entries(part, (*path, key))
 
 
 def _map_ints(value: Any, number: Callable[[int, Path], int], dropped: Collection[Path] = (), path: Path = ()) -> Any:

@@ -31,8 +31,13 @@ from .replay import ModelSource
 from .tla_document import build_tla_document
 
 COMPARE_SOURCE = "precede compare"
-Difference = tuple[int, str]
-"""A step number, from 1, and a sentence that describes the difference there."""
+
+
+class Difference(NamedTuple):
+    """A step, counted from 1, and a sentence that describes how two runs differ there."""
+
+    step: int
+    sentence: str
 
 
 class Side(NamedTuple):
@@ -59,8 +64,9 @@ def build_view(
     if isinstance(trace, TlaTrace):
         return build_tla_document(trace, called)
     if sides := _split_joint_trace(trace):
-        last = len(trace.steps), "Here precede compare found that their control information differs."
-        document = side_by_side(*sides, found=None if sides[1].stop or not trace.steps else last)
+        longer, shorter = sides
+        last = Difference(len(trace.steps), "Here precede compare found that their control information differs.")
+        document = side_by_side(longer, shorter, found=None if shorter.stop or not trace.steps else last)
         return document | {"called": called or document["called"]}
     is_ablated = trace.source.startswith("precede ablate")
     if model is None and trace.model.partition("@")[0] in CATALOG and (is_ablated or non_default_readings(trace)):
@@ -79,7 +85,7 @@ def build_comparison(joint: Trace, models: tuple[LoadedModel, LoadedModel], expl
     if any(step.alternative for step in joint.steps):
         return build_view(joint)  # the number of a joint alternative does not say which one each model took
     a, b = (rerun(joint, model) for model in models)
-    found = None if a.stop or b.stop else (len(joint.steps), f"{explanation}.")
+    found = None if a.stop or b.stop else Difference(len(joint.steps), f"{explanation}.")
     title = f"{a.name} and {b.name}, side by side"
     return side_by_side(a, b, found=found) | {"title": title, "called": title}
 
@@ -119,14 +125,14 @@ def side_by_side(
     if b.stop:
         number = len(b.trace.steps) + 1
         label = a.trace.label(a.trace.steps[number - 1])
-        firsts.append((number, f'Under {b.name}, the step "{label}" is not possible: {b.stop}.'))
+        firsts.append(Difference(number, f'Under {b.name}, the step "{label}" is not possible: {b.stop}.'))
     if not any(firsts):
         firsts.append(next(_size_differences(a, b), None))
     beside = {
         "names": [a.name, b.name],
         "run": build_document(b.trace, model=b.model, ahead=0),
         "comparable": comparable,
-        "differences": sorted(filter(None, firsts), key=lambda difference: difference[0]),
+        "differences": sorted(filter(None, firsts), key=lambda difference: difference.step),
         "shown": True,
     }
     return build_document(a.trace, "", a.model, ahead, size - len(embed_json(beside))) | {"beside": beside}
@@ -144,15 +150,15 @@ def _value_differences(a: Side, b: Side) -> Iterator[Difference]:
     """Yield the steps at which the runs differ in a process state or in a packet's control information."""
     names = a.trace.names
     if not is_same_value(list(a.trace.initial), list(b.trace.initial)):
-        yield 0, "The initial states differ."
+        yield Difference(0, "The initial states differ.")
     for number, (x, y) in _paired_steps(a, b):
         for p, q in zip(x.packets, y.packets, strict=False):
             if (p.message, p.to) == (q.message, q.to) and not is_same_value(p.control, q.control):
                 copy = f"{names.message(p.message)} for {names.process(p.to)}"
-                yield number, f"They attach different information to {copy}."
+                yield Difference(number, f"They attach different information to {copy}.")
         for s, t in zip(x.states, y.states, strict=False):
             if parts := [part for part, _ in diff_values(s.state, t.state)]:
-                yield number, f"The two states of {names.process(s.process)} differ in {', '.join(parts)}."
+                yield Difference(number, f"The two states of {names.process(s.process)} differ in {', '.join(parts)}.")
 
 
 def _behaviour_differences(a: Side, b: Side) -> Iterator[Difference]:
@@ -170,7 +176,7 @@ def _behaviour_differences(a: Side, b: Side) -> Iterator[Difference]:
         for one, other, only in ((a, b, facts(x) - facts(y)), (b, a, facts(y) - facts(x))):
             for message, verb, at in sorted(only, key=str):
                 fact = f"{names.message(message)} {verb} at {names.process(at)}"
-                yield number, f"{fact} under {one.name}, but not under {other.name}."
+                yield Difference(number, f"{fact} under {one.name}, but not under {other.name}.")
 
 
 def _size_differences(a: Side, b: Side) -> Iterator[Difference]:
@@ -178,7 +184,9 @@ def _size_differences(a: Side, b: Side) -> Iterator[Difference]:
         x, y = (sum(packet.bytes or 0 for packet in step.packets) for step in steps)
         if x != y and all(packet.bytes is not None for step in steps for packet in step.packets):
             sizes = f"{x} bytes under {a.name}, and {y} under {b.name}"
-            yield number, f"The packets of this step carry {sizes}. Deliveries and waits are the same in the whole run."
+            yield Difference(
+                number, f"The packets of this step carry {sizes}. Deliveries and waits are the same in the whole run."
+            )
 
 
 def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
@@ -193,7 +201,9 @@ def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
         a, b = _extract_side(trace, "a", f"{first} (A)"), _extract_side(trace, "b", f"{second} (B)")
     except (KeyError, TypeError, IndexError):
         return None
-    return None if a.stop and b.stop else (b, a) if a.stop else (a, b)
+    if a.stop and b.stop:
+        return None
+    return (b, a) if a.stop else (a, b)
 
 
 def _extract_side(trace: Trace, side: str, name: str) -> Side:

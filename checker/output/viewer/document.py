@@ -1,18 +1,27 @@
 """Build the JSON document that holds everything the viewer shows about one run. app/run.js reads it.
 
 A `Pool` stores each state, packet and step record (see `records`) once, in the field "values"; other fields refer to
-them by index. Steps and packets are numbered from 1, as in a trace. Each entry of "steps" has these fields: "move" is
-the step's record; "taken" is the number of the packet that it receives, duplicates or loses; "pending" lists the
-refused packets and buffered messages after it; "truths" has the values of the properties; "others" lists the enabled
-steps; and "items" has the *facts* ("message m must still reach d") in process states. The property Minimality demands
-exactly the required facts.
+them by index. Steps and packets are numbered from 1, as in a trace. The main fields are:
+
+    called, title, about   the run's name, its algorithm, and the lines of its heading
+    processes, names       the number of processes, and the names of processes and messages
+    initial                each process's initial state
+    atStart, steps         a `StateFields` for the initial state, and a `StepFields` for each step
+    properties             the name and meaning of each property, in the order of "truths"
+    violation, loop        what is violated and where to mark it; the number of steps before a cycle
+    packetItems            the facts in each packet, by its number
+    pseudoCode             the paper's text for each label
+    graph                  the states near the run (see `neighbourhood`), if it could be replayed
+    notExecuted            why it could not, or null
+
+A *fact* says "message m must still reach d". The property Minimality demands exactly the required facts.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple, TypedDict
 
 from precede.checker.core.departures import is_literal
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
@@ -32,6 +41,35 @@ Document = dict[str, Any]
 MAX_BRANCH_STATES = 40_000
 MAX_DATA_BYTES = 830_000
 """The data size that keeps a page, with its script and style, below one megabyte."""
+
+
+class StateFields(TypedDict):
+    """What the viewer shows about a global state."""
+
+    truths: list[bool | None]
+    """The value of each property; None if it is unknown."""
+    others: list[int]
+    """The labels of the enabled steps."""
+    items: dict[int, list[int]]
+    """The facts in the state of each process that has changed."""
+
+
+class StepFields(StateFields):
+    """A step, and the state after it."""
+
+    move: int
+    """The record of the step."""
+    pending: int
+    """The record of the refused packets and the buffered messages."""
+    taken: int | None
+    """The number of the packet that the step receives, duplicates or loses."""
+
+
+class _Marker(NamedTuple):
+    """Where the viewer rings the violation."""
+
+    step: int
+    process: int
 
 
 def build_document(
@@ -65,7 +103,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
     violation = None
     if trace.violation is not None:
         ring = _violation_marker(trace)
-        where = {"ring": ring, "step": ring[0] if ring else trace.violated_after, "reasons": []}
+        where = {"ring": ring and list(ring), "step": ring.step if ring else trace.violated_after, "reasons": []}
         violation = violation_record(trace.violation.property, trace.violation) | where
     states = [*trace.initial, *(new.state for step in trace.steps for new in step.states)]
     return {
@@ -97,8 +135,8 @@ def _recorded_fields(trace: Trace, pool: Pool) -> Document:
     ordered = causal_order_by_step(trace) if violated == ["CausalOrder"] else []
     packets = {packet.number: pool.add_packet(packet) for step in trace.steps for packet in step.packets}
     truths: Sequence[bool | None] = ordered or [None] * (len(trace.steps) + 1)
-    states = [{"truths": [truth], "others": [], "items": {}} for truth in truths]
-    steps = []
+    states = [StateFields(truths=[truth], others=[], items={}) for truth in truths]
+    steps: list[StepFields] = []
     for step, state in zip(trace.steps, states[1:], strict=True):
         move = pool.add_move(step, packets.get(step.taken or 0), cut=[packets[number] for number in step.cut])
         waits = [pool.add_wait(packets[waiting.packet]) for waiting in step.waiting]
@@ -113,7 +151,7 @@ def _replayed_fields(trace: Trace, replayed: Replay, pool: Pool) -> Document:
     def indices(items: tuple[ExplainedFact, ...]) -> list[int]:
         return [pool.intern([format_message_id(i.message), i.at, i.status, trace.names.reworded(i.why)]) for i in items]
 
-    states: list[Document] = [
+    states: list[StateFields] = [
         {"truths": list(truths.values()), "others": [pool.intern(apply_names(trace, o)) for o in others], "items": {}}
         for truths, others in zip(replayed.truths, replayed.others, strict=True)
     ]
@@ -121,11 +159,14 @@ def _replayed_fields(trace: Trace, replayed: Replay, pool: Pool) -> Document:
         states[number]["items"][process] = indices(items)
     model = replayed.recorder.calls.loaded.name.partition("@")[0]
     owner, statements = find_pseudo_code(model)
-    steps = zip(trace.steps, replayed.moves, replayed.pending, states[1:], strict=True)
+    steps: list[StepFields] = [
+        {"move": move, "pending": pending, "taken": step.taken, **state}
+        for step, move, pending, state in zip(trace.steps, replayed.moves, replayed.pending, states[1:], strict=True)
+    ]
     return {
         "notExecuted": None,
         "atStart": states[0],
-        "steps": [{"move": move, "pending": waits, "taken": step.taken, **state} for step, move, waits, state in steps],
+        "steps": steps,
         "properties": [{"name": p, "meaning": describe_property(p, trace.model)} for p in replayed.properties],
         "packetItems": {number: indices(items) for number, items in replayed.packet_items.items()},
         "pseudoCode": statements,
@@ -160,12 +201,15 @@ def _minimality_reasons(trace: Trace, replayed: Replay) -> Iterator[str]:
                 yield f"{about}: {item.why}."
 
 
-def _violation_marker(trace: Trace) -> list[int] | None:
-    """Return the [step, process] to highlight: the early delivery for CausalOrder, else the diagram's own mark."""
+def _violation_marker(trace: Trace) -> _Marker | None:
+    """Return the place to highlight: the early delivery for CausalOrder, else the diagram's own mark."""
     violation = trace.violation
     if violation is not None and violation.property == "CausalOrder" and violation.message and violation.process:
         for i, step in enumerate(trace.steps, 1):
             if (violation.message, violation.process) in step.delivered:
-                return [i, violation.process]
+                return _Marker(i, violation.process)
     found = violation_position(trace)
-    return None if found is None else [found[0] + 1, found[1]]
+    if found is None:
+        return None
+    index, process = found
+    return _Marker(index + 1, process)

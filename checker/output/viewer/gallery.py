@@ -36,11 +36,11 @@ COLOUR_CLASSES = {"plain": "plain", "signal": "signal", "earlier": "0", "offende
 def render_thumbnail(trace: Trace) -> str:
     """Return a small SVG diagram of a run's last steps, styled by app/gallery.css."""
     picture = _Thumbnail(trace)
-    parts = [
-        f'<text x="4" y="{y + 4}" class="process">{p}</text><path d="M{LEFT - 6} {y}H{WIDTH}" class="line"/>'
-        for p in range(1, trace.bounds.processes + 1)
-        for y in [picture.y(p)]
-    ]
+    parts = []
+    for process in range(1, trace.bounds.processes + 1):
+        y = picture.y(process)
+        parts.append(f'<text x="4" y="{y + 4}" class="process">{process}</text>')
+        parts.append(f'<path d="M{LEFT - 6} {y}H{WIDTH}" class="line"/>')
     for hold in hold_intervals(trace):
         way = f"M{picture.x(hold.since)} {picture.y(hold.process)}H{picture.x(hold.until or len(trace.steps))}"
         parts.append(f'<g class="{picture.colour(hold.message, hold.process)}"><path d="{way}" class="waits"/></g>')
@@ -56,7 +56,8 @@ def render_thumbnail(trace: Trace) -> str:
         for m, at in step.delivered
     ]
     if ring := violation_position(trace):
-        parts.append(f'<circle cx="{picture.x(ring[0])}" cy="{picture.y(ring[1])}" r="11" class="ring"/>')
+        ringed_step, ringed_process = ring
+        parts.append(f'<circle cx="{picture.x(ringed_step)}" cy="{picture.y(ringed_process)}" r="11" class="ring"/>')
     label = f"Diagram of {len(trace.steps)} steps"
     return f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{label}">{"".join(parts)}</svg>'
 
@@ -70,6 +71,7 @@ class _Thumbnail:
         self.arrows = [arrow for arrow in find_arrows(trace) if arrow.sent >= self.first]
 
     def x(self, step: float) -> int:
+        """Return the position of a step, from 0. The first is 0.4 of a step's width from the left margin."""
         return round(LEFT + (step - self.first + 0.4) * (WIDTH - LEFT - 6) / (len(self.trace.steps) - self.first + 0.4))
 
     def y(self, process: int) -> int:
@@ -79,6 +81,7 @@ class _Thumbnail:
         return f"ink-{COLOUR_CLASSES[role_of(self.trace, message, to).id]}"
 
     def render_arrow(self, arrow: Arrow) -> str:
+        """Draw a packet up to its receiver, and from there its wait. One to the sender itself is an arc."""
         end = next(step for step in (arrow.received, arrow.lost, len(self.trace.steps)) if step is not None)
         x1, y1, y2 = self.x(arrow.sent), self.y(arrow.sender), self.y(arrow.to)
         x2 = self.x(end if arrow.waits_after is None else arrow.waits_after + 0.5)
@@ -135,6 +138,7 @@ class Exhibit:
     def paper(self) -> str:
         """The authors of the algorithm, or its title if it has no paper."""
         model = CATALOG.get((self.about or self.trace.model).partition("@")[0])
+        # A source begins like "A. D. Kshemkalyani, M. Singhal, ...": an author is a part that starts with an initial.
         authors = [part.split()[-1] for part in model.source.split(", ") if part[1:2] == "."] if model else []
         if len(authors) > 1:
             return f"{', '.join(authors[:-1])} and {authors[-1]}"
@@ -172,7 +176,7 @@ def _group_by(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tu
     groups = defaultdict(list)
     for run in runs:
         groups[key(run)].append(run)
-    return sorted(groups.items(), key=lambda group: -len(group[1]))
+    return [(title, groups[title]) for title in sorted(groups, key=lambda title: -len(groups[title]))]
 
 
 def _render_chapters(runs: Sequence[Exhibit]) -> Iterator[str]:
@@ -188,7 +192,11 @@ def _render_card(run: Exhibit, headline: str = "") -> str:
     trace, violation = run.trace, run.trace.violation
     readings = " ".join(f"{one.question} Here: {one.answer}." for one in non_default_readings(trace))
     title = headline or run.shows or readings or run.name
-    more = [run.why, violation and f"{violation.property}: {violation.explanation}.", title != readings and readings]
+    more = [run.why]
+    if violation:
+        more.append(f"{violation.property}: {violation.explanation}.")
+    if readings != title:
+        more.append(readings)
     more.append(f"{display_title(trace)} ({trace.model}). Run {run.name}.")
     anchor = "" if headline else f' id="{escape_html(run.name)}"'
     paper, link = escape_html(run.paper), quote(run.page, errors="surrogateescape")

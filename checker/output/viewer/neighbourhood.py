@@ -12,7 +12,7 @@ import heapq
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from precede.checker.core.result import Counterexample, Event, SendEvent
 from precede.checker.core.semantics import Run, StepTaken
@@ -39,15 +39,31 @@ NEVER, LATER, UNKNOWN = 0, 1, 2
 """The outlooks: the run's violated property cannot be violated in or after the state, can be, or we do not know."""
 
 
+class _Edge(NamedTuple):
+    """A step: its record, the node that it leads to, and the violations that the step itself commits."""
+
+    move: int
+    target: int
+    violations: tuple[int, ...]
+
+    def as_json(self) -> list[int]:
+        return [self.move, self.target, *self.violations]
+
+
 @dataclass
 class _Node:
-    """A global state, reached by `run`. `pending` is the record of its refused packets and buffered messages. An edge
-    is (step record, target node, *violations of that step). `edges` is None until the node is explored."""
+    """A global state, reached by `run`. `pending` is the record of its refused packets and buffered messages. `edges`
+    is None until the node is explored."""
 
     run: Run
     pending: int
     violations: list[int]
-    edges: list[tuple[int, ...]] | None = None
+    edges: list[_Edge] | None = None
+
+    def as_json(self, outlook: int) -> list[Any]:
+        if self.edges is None:
+            return [self.pending, self.violations, outlook]
+        return [self.pending, self.violations, outlook, [edge.as_json() for edge in self.edges]]
 
 
 def build_neighbourhood(trace: Trace, replayed: Replay, states: int, size: int) -> dict[str, Any]:
@@ -60,10 +76,7 @@ def build_neighbourhood(trace: Trace, replayed: Replay, states: int, size: int) 
     recorded = [graph.add_node(run) for run in replayed.states]
     max_nodes = len(graph.nodes) + states * SHORT_RUN // max(SHORT_RUN, len(trace.steps))
     graph.explore(recorded, max_nodes, graph.pool.size + size)
-    nodes = [
-        [node.pending, node.violations, outlook, *([] if node.edges is None else [node.edges])]
-        for node, outlook in zip(graph.nodes, graph.outlooks(), strict=True)
-    ]
+    nodes = [node.as_json(outlook) for node, outlook in zip(graph.nodes, graph.outlooks(), strict=True)]
     return {
         "nodes": nodes,
         "recorded": recorded,
@@ -98,6 +111,7 @@ class _Graph:
 
     def explore(self, recorded: list[int], max_nodes: int, max_bytes: int) -> None:
         """Expand states nearest first, breaking ties in favour of those near either end of the run."""
+        # An entry is (distance from the run, distance of its origin from an end of the run, node).
         queue = sorted((0, min(len(recorded) - step, step + 2), number) for step, number in enumerate(recorded))
         while queue and len(self.nodes) < max_nodes:
             if self.pool.size + self._bytes > max_bytes:
@@ -113,11 +127,11 @@ class _Graph:
                     return  # each further failure could cost the program's full timeout
                 continue  # the model fails away from the recorded run: the graph ends here
             node.edges = [edge for _, edge in found]
-            self._bytes += _json_size(node.edges)
+            self._bytes += _json_size([edge.as_json() for edge in node.edges])
             for length, edge in found:
-                heapq.heappush(queue, (distance + length, origin, edge[1]))
+                heapq.heappush(queue, (distance + length, origin, edge.target))
 
-    def _edges(self, run: Run) -> Iterator[tuple[int, tuple[int, ...]]]:
+    def _edges(self, run: Run) -> Iterator[tuple[int, _Edge]]:
         """Yield (cost, edge) for each step enabled in the run's state, adding the target nodes."""
         scripted = [event for p, local in run.locals.items() if (event := self.sends.get((p, local.sent + 1)))]
         sends: Iterable[Event] = run.enabled_sends() if self.all_sends else scripted
@@ -128,8 +142,9 @@ class _Graph:
             except ImpossibleStep:
                 continue
             move = self.replayed.recorder.record_move(step, run.locals)
-            edge = move, self.add_node(after), *self._step_violations(run, after, step)
-            yield NEW_SEND_COST if isinstance(event, SendEvent) and event not in scripted else 1, edge
+            edge = _Edge(move, self.add_node(after), tuple(self._step_violations(run, after, step)))
+            is_new_send = isinstance(event, SendEvent) and event not in scripted
+            yield (NEW_SEND_COST if is_new_send else 1), edge
 
     def _step_violations(self, before: Run, after: Run, step: StepTaken) -> Iterator[int]:
         for property in sorted(step.wrong):
@@ -160,13 +175,14 @@ class _Graph:
         bad, unexplored = [], []
         for number, node in enumerate(self.nodes):
             broken = list(node.violations)
-            for _, target, *of_step in node.edges or ():
-                sources[target].append(number)
-                broken += of_step
+            for edge in node.edges or ():
+                sources[edge.target].append(number)
+                broken += edge.violations
             if any(self.pool.values[index]["property"] == violation.property for index in broken):
                 bad.append(number)
             elif node.edges is None or not self.all_sends:
                 unexplored.append(number)
+        # Walk backwards from the violations, and then from the states with unknown successors.
         found = [NEVER] * len(self.nodes)
         for outlook, stack in ((LATER, bad), (UNKNOWN, unexplored)):
             while stack:

@@ -144,12 +144,13 @@ class Recorder:
         return self._packets[freeze_snapshot(transit.packet), transit.message]
 
     def _record_wait(self, state: State, transit: Transit) -> int:
-        key = freeze_snapshot(state), self._packet_index(transit)
+        packet = self._packet_index(transit)
+        key = freeze_snapshot(state), packet
         if key not in self._waits:
             refusals = [one for one in self.calls.ran_in_receive(state, transit.packet) if one.waited]
             explain = len(self._waits) < MAX_EXPLAINED_WAITS
             blockers = find_blockers(self.calls.model, state, transit.packet) if explain else []
-            self._waits[key] = self.pool.add_wait(key[1], self._record_statements(refusals), blockers)
+            self._waits[key] = self.pool.add_wait(packet, self._record_statements(refusals), blockers)
         return self._waits[key]
 
     def _record_statements(self, statements: Sequence[ExecutedLabel]) -> list[int]:

@@ -82,7 +82,10 @@ def replay_trace(trace: Trace, model: ModelSource = None, pool: Pool | None = No
         return ReplayFailure("the run is not of a built-in model (name a Python model with --model)")
     try:
         loaded = model if isinstance(model, LoadedModel) else load_trace_model(trace, model)
-        scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], printable(trace.scenario[0]))
+        scenario = None
+        if trace.scenario is not None:
+            name, text = trace.scenario
+            scenario = parse_scenario(text, printable(name))
         run = Run(TracedCalls(loaded, trace.bounds), trace.bounds, scenario)
         return _Replayer(trace, run, pool or Pool()).replay()
     except PrecedeError as error:
@@ -102,7 +105,7 @@ class _Replayer:
         self.classes = trace.stored_classes()
         self.result = Replay(Recorder(self.calls, pool, self.classes), tuple(dict.fromkeys(names)), self.claim)
         self.violated: frozenset[str] = frozenset()
-        self.pasts: dict[tuple[int, int], LocalState] = {}
+        self.pasts: dict[tuple[int, int], LocalState] = {}  # by (step, process), for the processes that a step changes
         self.sent: dict[int, Transit] = {}
 
     def _violated_claim(self) -> UserProperty | None:
@@ -139,7 +142,9 @@ class _Replayer:
     def _locate_violation(self, last: StepTaken | None) -> Counterexample | None:
         """Locate the violation of a built-in property in the final state, if the trace does not."""
         violation = self.trace.violation
-        if last is None or violation is None or (violation.message, violation.loop, violation.step) != (None,) * 3:
+        if last is None or violation is None:
+            return None
+        if any(place is not None for place in (violation.message, violation.loop, violation.step)):
             return None
         property = violation.property
         is_per_step = property in DELIVERY_STEP_PROPERTIES

@@ -57,24 +57,27 @@ class FactExplainer:
     ) -> tuple[ExplainedFact, ...]:
         """Return the sorted facts of a state with this past, or of the copy of `copy_of` to `to`."""
         others = copy_of.message.dests - {to} if copy_of else frozenset()
-        required = frozenset(fact for fact in self.required(past) if fact[1] not in others)
+        # The message covers all earlier ones to its other destinations, so this copy need not mention those.
+        required = frozenset((message, at) for message, at in self.required(past) if at not in others)
         return tuple(
-            self._explain_fact(fact, asserted, required, past, copy_of if fact[1] in others else None)
-            for fact in sorted(required | (asserted or frozenset()))
+            self._explain_fact((message, at), asserted, required, past, copy_of if at in others else None)
+            for message, at in sorted(required | (asserted or frozenset()))
         )
 
     def _explain_fact(
         self, fact: Fact, asserted: frozenset[Fact] | None, required: frozenset[Fact], past: Past, own: Sent | None
     ) -> ExplainedFact:
-        if fact in required:
-            status = "needed" if asserted is None else "required" if fact in asserted else "missing"
-            why = f"{self._describe_send(*fact)}, and nothing in the past here shows it delivered there"
-            return ExplainedFact(*fact, status, f"{why}; {self._describe_end(fact)}")
-        return ExplainedFact(*fact, "redundant", self._why_redundant(fact, past, own))
+        if fact not in required:
+            return ExplainedFact(*fact, "redundant", self._why_redundant(fact, past, own))
+        why = f"{self._describe_send(*fact)}, and nothing in the past here shows it delivered there"
+        why += f"; {self._describe_end(fact)}"
+        if asserted is None:
+            return ExplainedFact(*fact, "needed", why)
+        return ExplainedFact(*fact, "required" if fact in asserted else "missing", why)
 
     def _describe_end(self, fact: Fact) -> str:
         """Describe the delivery and the covering send that end the need for a fact, the earlier first."""
-        at = fact[1]
+        _, at = fact
         ends = [
             (self._sent_in.get(by, 0), f"{format_message_id(by)}, {self._describe_send(by, at)}, stands for it")
             for by in self._covers.get(fact, ())[:1]
@@ -115,7 +118,7 @@ def causal_order_by_step(trace: Trace) -> list[bool]:
     for step in trace.steps:
         if step.is_send and step.message is not None:
             sender = step.message.sender
-            sent[step.message[:2]] = Sent(step.message, pasts[sender])
+            sent[sender, step.message.number] = Sent(step.message, pasts[sender])
             pasts[sender] = pasts[sender].after_send(step.message)
         is_ordered = True
         for message, at in step.delivered:

@@ -50,9 +50,11 @@ def _load_pseudo_code() -> dict[str, dict[str, str]]:
     text = files("precede.models").joinpath("pseudocode.md").read_text(encoding="utf-8")
     found = {}
     for section in text.split("\n## ")[1:]:
-        code = section.partition("```text")[2].partition("```")[0]
+        heading, _, _ = section.partition(":")
+        _, _, after_fence = section.partition("```text")
+        code, _, _ = after_fence.partition("```")
         statements = {label: re.sub(r"\n +", "\n", words) for label, words in _STATEMENT.findall(code)}
-        for model in re.findall(r"`([\w-]+)`", section.partition(":")[0]):
+        for model in re.findall(r"`([\w-]+)`", heading):
             found[model] = statements
     return found
 
@@ -130,7 +132,7 @@ class TracedCalls(ModelCalls):
 def _paper_order(label: str, labels: list[str]) -> tuple[int, int, int]:
     """Return a label's sort key: procedure in source order, then step number, then part in source order."""
     procedure, number = _split_label(label)
-    procedures = [_split_label(other)[0] for other in labels]
+    procedures = [name for name, _ in map(_split_label, labels)]
     return procedures.index(procedure), number, labels.index(label)
 
 
