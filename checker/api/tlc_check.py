@@ -190,7 +190,8 @@ def run_spec_check(options: SpecOptions, progress: ProgressLine | None = None) -
     """Let TLC check a specification. Raises a PrecedeError for a mistake that keeps TLC from starting its search."""
     from precede.checker.support.java import select_jar
     from precede.checker.tlc import Simulation
-    from precede.checker.tlc.spec_runner import SpecRun, run_specification, show_progress
+    from precede.checker.tlc.spec_runner import run_specification, show_progress
+    from precede.checker.tlc.spec_setup import SpecRun
     from precede.checker.tlc.tla_trace import MessageHints
 
     depth = options.depth or DEFAULT_DEPTH

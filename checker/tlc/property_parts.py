@@ -119,7 +119,7 @@ class PropertyReader:
             return self._split(_Term(body_of(node), bindings), entered)
         operator = tree.operator_of(node)
         operands = [_Term(operand, bindings) for operand in operands_of(node)]
-        if operator in bindings and not operands:
+        if operator is not None and operator in bindings and not operands:
             return self._split(bindings[operator], entered)
         if operator is not None and operator.tag == DEFINITION and operator not in entered:
             parameters = tree.follow_all(self._overrides.get(operator, operator), "params/*/FormalParamNodeRef")

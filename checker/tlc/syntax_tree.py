@@ -7,20 +7,23 @@ or variable, a parameter, or a built-in operator.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from enum import IntEnum
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 from xml.etree import ElementTree
-from xml.etree.ElementTree import Element as Node
 
 from .spec_tools import Tools
 from .workspace import Workspace
 
+Node: TypeAlias = ElementTree.Element
 DEFINITION = "UserDefinedOpKind"
 CONJUNCTIONS = ("\\land", "$ConjList")
 DISJUNCTIONS = ("\\lor", "$DisjList")
 VARIABLE_KIND = "3"
 """The `kind` of a declaration that is a variable rather than a constant."""
+CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f]|&#(?:[0-8]|1[124-9]|2\d|3[01]);")
+"""What the exporter copies from strings and comments although XML does not allow it, such as a form feed."""
 
 
 class Level(IntEnum):
@@ -91,8 +94,7 @@ def parse_module(tools: Tools, workspace: Workspace, module: str) -> SyntaxTree 
     start = done.stdout.find("<?xml")
     if done.returncode or start < 0:
         return None
-    # The exporter writes control characters of strings, such as "\f", which XML does not allow.
-    text = done.stdout[start:].replace("&#12;", " ").replace("\f", " ")
+    text = CONTROL_CHARACTER.sub(" ", done.stdout[start:])
     try:
         return SyntaxTree(ElementTree.fromstring(text))
     except (ElementTree.ParseError, KeyError):

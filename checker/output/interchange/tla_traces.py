@@ -14,7 +14,8 @@ from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.data import TLA_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
 from precede.checker.support.errors import UsageError
 from precede.checker.support.version import TOOL
-from precede.checker.tlc.messages import Copy, Messages, find_messages
+from precede.checker.tlc.message_channels import Copy
+from precede.checker.tlc.messages import Messages, find_messages
 from precede.checker.tlc.tla_trace import TlaTrace
 from precede.checker.tlc.trace_text import summarize
 from precede.checker.tlc.values import Function, Value, format_value, is_record, list_pairs, natural_order
