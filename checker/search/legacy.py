@@ -20,3 +20,8 @@ def examine(calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserPrope
     scenario, limits, on_progress = (options.pop(name, None) for name in ("scenario", "limits", "on_progress"))
     search = SearchOptions(order=options.pop("search", "bfs"), **options)
     return dispatch.model_check(Problem(calls, bounds, properties, scenario, search, limits), on_progress)
+
+
+def first_packet_action(system: Any) -> int:
+    """Return the place of the first packet's receipt for a `SystemConfig`, which now has it in `places`."""
+    return int(system.places.packet)

@@ -16,9 +16,10 @@ import numpy as np
 
 from precede.checker.support.thread_pool import Phase, ThreadPool
 from .enabled_actions import MissingSteps
-from .search import PROPERTY_BITS, Search, ThreadBuffers
+from .local_checks import PROPERTY_BITS
+from .search import Search
 from .state_vectors import FirstViolations, Scratch, Successors
-from .successors import expand_states
+from .successors import ThreadBuffers, expand_states
 from .tables import Array
 
 PART_SIZE = 4096
@@ -29,6 +30,9 @@ BLOCKS_PER_LEVEL = 8
 """A level with more blocks than this is *large*. Its blocks grow with it, to keep all threads busy."""
 MAX_BLOCK_SIZE, MAX_BLOCK_SUCCESSORS = 1 << 16, 1 << 22
 """The most states in a block, and the most successors that they could have."""
+COUNTERS = 8
+"""A part has this many counters: `Successors.size`, `FirstViolations.mask`, and six of `MissingSteps`."""
+SIZE_COUNTER, MASK_COUNTER = 0, 1
 PADDING = 128
 """The bytes between arrays that different threads write, which keep them out of one cache line."""
 
@@ -50,29 +54,29 @@ class BlockBuffers:
         self.successors = Successors._make((*columns, np.zeros(1, np.int64)))
         self.claims = _sparse_zeros((2, count * capacity))
         lists = [_sparse_zeros((count, *shape)) for shape in ((pairs, 2), (rows * n,), (rows * n,), (rows, n), (rows,))]
-        self._counters = np.zeros((count, 8 + PADDING // 8), np.int64)
+        self._counters = np.zeros((count, COUNTERS + PADDING // 8), np.int64)
         self.parts: list[ThreadBuffers] = []
         for part in range(count):
-            size, mask, length, *counts = self._counters[part, :8, None]
+            size, mask, length, *counts = self._counters[part, :COUNTERS, None]
             missing = [array for own, used in zip(lists, counts, strict=True) for array in (own[part], used)]
-            status, allowed = (np.zeros(space.max_packets + PADDING, kind) for kind in (np.int64, np.bool_))
+            padded = space.max_packets + PADDING
             buffers = ThreadBuffers(
                 MissingSteps._make([*missing, length]),
                 FirstViolations(mask, *np.zeros((2, PROPERTY_BITS), np.int64)),
-                Scratch(status, allowed),
+                Scratch(np.zeros(padded, np.int64), np.zeros(padded, np.bool_)),
                 Successors(vectors[part], hashes[part], parents[part], actions[part], size),
             )
             self.parts.append(buffers)
 
     def clear(self, violated: int) -> None:
         """Empty all parts. They will record no violation of the property bits `violated`."""
-        self._counters[:, :8] = 0
-        self._counters[:, 1] = violated
+        self._counters[:, :COUNTERS] = 0
+        self._counters[:, MASK_COUNTER] = violated
 
     @property
     def sizes(self) -> Array:
         """The number of successors in each part."""
-        return self._counters[:, 0].copy()
+        return self._counters[:, SIZE_COUNTER].copy()
 
 
 class BlockSearch(Search):
@@ -114,7 +118,7 @@ class BlockSearch(Search):
 
     def expand_part(self, even: Array, odd: Array, numbers: Array, part: int) -> None:
         """Expand states into the buffers of one part. This runs on any thread."""
-        expand_states(even, odd, numbers, 0, len(numbers), *self.kernel_arguments(self.buffers.parts[part]))
+        expand_states(self.space.kernel_tables, self.buffers.parts[part], even, odd, numbers)
 
     def store_and_compute(
         self, phases: Sequence[Phase], compute: Callable[[], bool], lists: list[MissingSteps]
@@ -123,7 +127,10 @@ class BlockSearch(Search):
 
         Meanwhile call `compute`, which computes the missing steps in `lists`, and return its result.
         """
-        threads, results = max(map(len, phases)) + bool(lists) if self._is_parallel else 1, []
+        threads, results = 1, []
+        if self._is_parallel:
+            tasks = max(map(len, phases))
+            threads = tasks + 1 if lists else tasks  # the main thread is then busy with `compute`
         if any(missing.length[0] for missing in lists):  # longer state vectors will replace the stores
             self.threads.run(phases, threads)
             return compute()

@@ -19,6 +19,7 @@ from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import closing
 from functools import partial
+from math import ceil
 
 import numpy as np
 
@@ -27,9 +28,22 @@ from precede.checker.support.thread_pool import Phase
 from .blocks import BlockBuffers, BlockSearch, concatenate_missing, list_waiting
 from .enabled_actions import MissingSteps
 from .parallel_calls import CallBatch
-from .search import CycleFinder, ThreadBuffers, ViolationSite
+from .search import CycleFinder, ViolationSite
+from .successors import ThreadBuffers
 from .tables import Array, StateStore
-from .visited import StoreRecycler, claim_slots, half_of, reserve_index, reserve_rows, store_claimed, widen_rows
+from .visited import (
+    StoreRecycler,
+    SuccessorParts,
+    claim_slots,
+    half_of,
+    reserve_index,
+    reserve_rows,
+    store_claimed,
+    widen_rows,
+)
+
+MAX_EXPECTED_GROWTH = 3
+"""A level is expected to grow like the one before, but by this factor at most: only the first levels grow faster."""
 
 
 class Insertion:
@@ -64,19 +78,20 @@ class Insertion:
     def _claim(self, half: int, shard: int) -> None:
         if shard < self._shards or self._deferred[half].any():
             self._deferred[half, shard] = claim_slots(
-                self._halves[half], half, shard, self._shards, self._buffers.successors, self._starts, self._sizes,
-                self._buffers.claims[half], self._counts[half], self._new_scratch(),
-            )  # fmt: skip
+                self._halves[half], self._select_parts(half), half, shard, self._shards, self._counts[half]
+            )
 
     def _store(self, half: int, task: int) -> None:
         begin, end = (len(self._sizes) * cut // self._shards for cut in (task, task + 1))
-        rows, buffers = self._halves[half], self._buffers
+        rows = self._halves[half]
         first = int(rows.size[0] + self._counts[half, :, :begin].sum())
-        parts = self._starts[begin:end], self._sizes[begin:end]
-        store_claimed(rows, first, buffers.successors, *parts, buffers.claims[half], self._new_scratch())
+        store_claimed(rows, self._select_parts(half, begin, end), first)
 
-    def _new_scratch(self) -> Array:
-        return np.empty(self._sizes.max(), np.int32)
+    def _select_parts(self, half: int, begin: int = 0, end: int | None = None) -> SuccessorParts:
+        """Return the parts from `begin` to `end - 1`, with scratch space for one task."""
+        buffers, scratch = self._buffers, np.empty(self._sizes.max(), np.int32)
+        starts, sizes = self._starts[begin:end], self._sizes[begin:end]
+        return SuccessorParts(buffers.successors, starts, sizes, buffers.claims[half], scratch)
 
     def _update_sizes(self) -> None:
         for rows, counts in zip(self._halves, self._counts, strict=True):
@@ -213,7 +228,9 @@ class BreadthFirstSearch(BlockSearch):
     def _allocate_half(self, rows: int, recycler: StoreRecycler) -> StateStore:
         """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
         previous_size = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
-        estimate = int(rows * min(rows / previous_size, 3)) // 2
+        estimate = int(rows * min(rows / previous_size, MAX_EXPECTED_GROWTH)) // 2
+        # The index is made for less than the estimate: all of it takes memory, while unused rows take none. The rows
+        # also have room for the successors of one block, which are reserved before their duplicates are known.
         spare = estimate // 4 + min(rows, self.block_size(0, rows)) * 4
         return recycler.new_store(estimate * 3 // 4, spare, len(self.initial))
 
@@ -245,7 +262,8 @@ class BreadthFirstSearch(BlockSearch):
         """Add the successors and violations in `parts` to the search; the rest is as in `store_and_compute`."""
         for part in parts:
             self.collect_violations(part.found, lambda _: self.depth)
-        insertion = Insertion(self.next_level, self.buffers, len(parts), -(-min(self.threads.count, len(parts)) // 2))
+        shards = ceil(min(self.threads.count, len(parts)) / 2)  # for each half, so that every thread gets one
+        insertion = Insertion(self.next_level, self.buffers, len(parts), shards)
         self.transitions += insertion.successors
         try:
             return self.store_and_compute(insertion.list_phases(), compute, lists)

@@ -9,28 +9,47 @@ past. So a thousand (local state, packet) pairs that differ only in their pasts 
 `choices[p]` lists the destination sets that process p may choose. Objects are given as indices into `tables`.
 """
 
+# mypy: disable-error-code="no-any-return"
+
 from __future__ import annotations
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Bools, Int32s, Int64s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
-from .causal_pasts import is_deliverable, is_delivered
-from .local_steps import RECEIVING, REQUESTED, SENDING, UNKNOWN, WAITS, WAITS_NEEDLESSLY, is_addressed
-from .tables import CRASHED_ID, find_slot, mix, pair_key
+from .causal_pasts import is_addressed, is_deliverable, is_delivered
+from .enabled_actions import MissingSteps
+from .local_steps import RECEIVING, SENDING, WAITS, WAITS_NEEDLESSLY, StepBatch
+from .tables import (
+    CRASHED_ID,
+    REQUESTED,
+    UNKNOWN,
+    IntMap,
+    LocalStates,
+    Packets,
+    Pasts,
+    SpaceTables,
+    find_slot,
+    mix,
+    pair_key,
+)
 
 NEGATIVE_INDICES = False
-
-# mypy: disable-error-code="no-untyped-def"
-
 
 INCARNATION_FACTOR = 2048
 """The factor of the incarnation (`locals.earlier`, the sends before the last restart); above any message number."""
 
+LOOKAHEAD = 8
+"""How many pairs ahead the cache of calls is prefetched. The numbers for its key are loaded twice as early."""
+
+MODEL, OWNER, NUMBER, CHOICE = range(4)
+"""The columns of a wanted send: the arguments of `send_key`. A wanted receipt has the model state and the copy."""
+
 
 @inlined
-def prefetch_receipt(pairs, index, answered, locals, packets):
+def prefetch_receipt(pairs: Int32s, index: int, answered: IntMap, locals: LocalStates, packets: Packets) -> None:
     """Start loading the local states, packets and cached calls of the pairs that come soon after `index`."""
-    soon, later = min(index + 8, len(pairs) - 1), min(index + 16, len(pairs) - 1)
+    soon, later = min(index + LOOKAHEAD, len(pairs) - 1), min(index + 2 * LOOKAHEAD, len(pairs) - 1)
     prefetch(locals.model, pairs[later, 0])
     prefetch(locals.past, pairs[later, 0])
     prefetch(packets.copy, pairs[later, 1])
@@ -42,9 +61,10 @@ def prefetch_receipt(pairs, index, answered, locals, packets):
 
 
 @inlined
-def is_due(local, packet, pasts, sends, locals, packets, rules):
+def is_due(space: SpaceTables, local: int, packet: int) -> bool:
     """Return whether causal order lets a live process deliver the message of a packet now."""
-    event, past = packets.event[packet], locals.past[local]
+    pasts, sends, packets, rules = space.pasts, space.sends, space.packets, space.rules
+    event, past = packets.event[packet], space.locals.past[local]
     return (
         event > 0
         and is_addressed(rules, sends, event, packets.to[packet])
@@ -54,22 +74,23 @@ def is_due(local, packet, pasts, sends, locals, packets, rules):
 
 
 @kernel
-def mark_due(pairs, pasts, sends, locals, packets, rules, due):
+def mark_due(space: SpaceTables, pairs: Int32s, due: Bools) -> None:
     """Set `due` for the (local state, packet) pairs in which a refusal would be a needless delay."""
     for index in range(len(pairs)):
         local, packet = pairs[index, 0], pairs[index, 1]
-        due[index] = locals.model[local] != CRASHED_ID and is_due(local, packet, pasts, sends, locals, packets, rules)
+        due[index] = space.locals.model[local] != CRASHED_ID and is_due(space, local, packet)
 
 
 @kernel
-def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work):
+def prepare_receives(space: SpaceTables, answered: IntMap, pairs: Int32s, work: StepBatch) -> None:
     """Fill `work` with the receipts of (local state, packet) pairs."""
+    locals, packets = space.locals, space.packets
     for index in range(len(work.local)):
         prefetch_receipt(pairs, index, answered, locals, packets)
         local = pairs[index, 0]
         packet = pairs[index, 1]
         work.local[index] = local
-        work.hand[index] = packets.event[packet]
+        work.event[index] = packets.event[packet]
         work.kind[index] = RECEIVING
         work.answer[index] = -1
         work.result[index] = WAITS
@@ -77,12 +98,12 @@ def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work
             continue
         answer = answered.values[find_slot(answered.keys, pair_key(locals.model[local], packets.copy[packet]))]
         work.answer[index] = answer
-        if answer < 0 and is_due(local, packet, pasts, sends, locals, packets, rules):
+        if answer < 0 and is_due(space, local, packet):
             work.result[index] = WAITS_NEEDLESSLY
 
 
 @kernel
-def store_receive_steps(pairs, known_steps, results):
+def store_receive_steps(pairs: Int32s, known_steps: IntMap, results: Int64s) -> None:
     """Store the results of receipts in the map of local steps."""
     for index in range(len(results)):
         key = pair_key(pairs[index, 0], pairs[index, 1])
@@ -90,19 +111,21 @@ def store_receive_steps(pairs, known_steps, results):
 
 
 @kernel
-def next_number(locals, local):
+def next_number(locals: LocalStates, local: int) -> int:
     """Return the number that the model sees on the next message, plus INCARNATION_FACTOR times the incarnation."""
     return locals.sent[local] + 1 - locals.earlier[local] + INCARNATION_FACTOR * locals.earlier[local]
 
 
 @kernel
-def send_key(model, number, owner, choice, choices):
+def send_key(model: int, number: int, owner: int, choice: int, choices: Int32s) -> Word:
     """Return the cache key of one call of the model's `send`."""
     return pair_key(model, (number * choices.shape[0] + owner) * choices.shape[1] + choice)
 
 
 @kernel
-def prepare_sends(wanted, answered, pasts, locals, choices, work):
+def prepare_sends(
+    wanted: Int32s, answered: IntMap, pasts: Pasts, locals: LocalStates, choices: Int32s, work: StepBatch
+) -> None:
     """Fill `work` with the sends of local states, one entry for each destination set."""
     width = choices.shape[1]
     for index in range(len(work.local)):
@@ -122,7 +145,7 @@ def prepare_sends(wanted, answered, pasts, locals, choices, work):
 
 
 @kernel
-def deduplicate_missing(missing, known_steps, locals):
+def deduplicate_missing(missing: MissingSteps, known_steps: IntMap, locals: LocalStates) -> None:
     """Remove duplicates from the lists of receipts, sends and internal steps in `missing`, in place."""
     kept = 0
     for index in range(missing.pair_count[0]):
@@ -154,7 +177,9 @@ def deduplicate_missing(missing, known_steps, locals):
 
 
 @kernel
-def list_new_receives(pairs, count, locals, packets, answered, wanted):
+def list_new_receives(
+    pairs: Int32s, count: int, locals: LocalStates, packets: Packets, answered: IntMap, wanted: Int32s
+) -> int:
     """Write into `wanted` the distinct uncached (model state, copy) calls among the first `count` pairs. Mark them as
     requested in `answered`, and return their number."""
     found = 0
@@ -175,7 +200,15 @@ def list_new_receives(pairs, count, locals, packets, answered, wanted):
 
 
 @kernel
-def list_new_sends(wanted_locals, count, locals, pasts, choices, answered, wanted):
+def list_new_sends(
+    wanted_locals: Int32s,
+    count: int,
+    locals: LocalStates,
+    pasts: Pasts,
+    choices: Int32s,
+    answered: IntMap,
+    wanted: Int32s,
+) -> int:
     """Like `list_new_receives`, for every destination set that the owner of each local state may choose."""
     found = 0
     width = choices.shape[1]
@@ -193,24 +226,25 @@ def list_new_sends(wanted_locals, count, locals, pasts, choices, answered, wante
                 answered.keys[place] = key
                 answered.values[place] = WAITS
                 answered.size[0] += 1
-                wanted[found, 0] = model
-                wanted[found, 1] = owner
-                wanted[found, 2] = number
-                wanted[found, 3] = choice
+                wanted[found, MODEL] = model
+                wanted[found, OWNER] = owner
+                wanted[found, NUMBER] = number
+                wanted[found, CHOICE] = choice
                 found += 1
     return found
 
 
 @kernel
-def cache_receive_results(answered, wanted, values):
+def cache_receive_results(answered: IntMap, wanted: Int32s, values: Int32s) -> None:
     """Cache the results of the calls that `list_new_receives` listed."""
     for index in range(len(wanted)):
         answered.values[find_slot(answered.keys, pair_key(wanted[index, 0], wanted[index, 1]))] = values[index]
 
 
 @kernel
-def cache_send_results(answered, wanted, values, choices):
+def cache_send_results(answered: IntMap, wanted: Int32s, values: Int32s, choices: Int32s) -> None:
     """Cache the results of the calls that `list_new_sends` listed."""
     for index in range(len(wanted)):
-        key = send_key(wanted[index, 0], wanted[index, 2], wanted[index, 1], wanted[index, 3], choices)
+        call = wanted[index]
+        key = send_key(call[MODEL], call[NUMBER], call[OWNER], call[CHOICE], choices)
         answered.values[find_slot(answered.keys, key)] = values[index]

@@ -32,10 +32,10 @@ from precede.checker.core.protocols import AtomicDelivery, OptionalStep, message
 from precede.checker.core.value_keys import KeyCodec
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
 from precede.models import Joint, Message, Packet, Signal, State, Step
+from .actions import MAX_ALTERNATIVES
 from .fact_masks import NO_COPY, FactStore
 from .local_steps import Copies
 from .protocol_tables import ATOMIC, OPTIONAL, RAISES
-from .successors import MAX_ALTERNATIVES
 from .tables import FIRST_COPY, FIRST_DELIVERY, RESULT_COLUMNS, STATE, Array, CallResults, Messages, Pool, append
 from .value_tables import CRASHED_KEY, ValueTable
 

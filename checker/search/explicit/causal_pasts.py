@@ -9,36 +9,64 @@ Under *semantic* order a message need only follow those that the model declares 
 64-bit words, in which a message's bit (*slot*) is sender * (sends per process) + number - 1. See `tables` for fields.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Word, Words
 from precede.checker.support.native.kernels import inlined, kernel
 from .abstraction_levels import find_representative
-from .tables import fold, mix
+from .tables import (
+    Pasts,
+    Sends,
+    SpaceTables,
+    StepRules,
+    Timelines,
+    fold,
+    mix,
+)
 
 NEGATIVE_INDICES = False
 
-MULTI_DEPENDENCY = 1 << 30
+DEPENDENCY_BITS = 30
+MULTI_DEPENDENCY = 1 << DEPENDENCY_BITS
 """A flag: the other bits of the dependency are a mask of event numbers (see `histories.applicability`)."""
 
 
+@inlined
+def slot_of(sends: Sends, slots_per_process: int, event: int) -> int:
+    """Return the slot of the message of a send event."""
+    return sends.sender[event] * slots_per_process + sends.number[event] - 1
+
+
 @kernel
-def set_bit(words, slot):
+def is_addressed(rules: StepRules, sends: Sends, event: int, process: int) -> bool:
+    """Return whether the message of `event` is addressed to this process."""
+    return (rules.dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0)
+
+
+@inlined
+def bit_in_word(slot: int, word: int) -> Word:
+    """Return one word of the mask that has only this slot. A signal's slot, -1, is in no word."""
+    return np.uint64(1) << np.uint64(slot & 63) if slot >> 6 == word else np.uint64(0)
+
+
+@kernel
+def set_bit(words: Words, slot: int) -> None:
     """Add one message slot to a mask."""
     words[slot >> 6] |= np.uint64(1) << np.uint64(slot & 63)
 
 
 @kernel
-def has_bit(words, slot):
+def has_bit(words: Words, slot: int) -> bool:
     """Return whether a mask holds a message slot."""
     return (words[slot >> 6] >> np.uint64(slot & 63)) & np.uint64(1) != np.uint64(0)
 
 
 @kernel
-def is_subset(small, large):
+def is_subset(small: Words, large: Words) -> bool:
     """Return whether every message of one mask is in the other."""
     for word in range(len(small)):
         if small[word] & ~large[word] != np.uint64(0):
@@ -47,7 +75,7 @@ def is_subset(small, large):
 
 
 @inlined
-def is_same_past(pasts, one, other):
+def is_same_past(pasts: Pasts, one: int, other: int) -> bool:
     """Return whether two entries hold the same past."""
     same = pasts.owner[one] == pasts.owner[other] and pasts.timeline[one] == pasts.timeline[other]
     for process in range(pasts.newest.shape[1]):
@@ -58,7 +86,7 @@ def is_same_past(pasts, one, other):
 
 
 @inlined
-def intern_past(pasts):
+def intern_past(pasts: Pasts) -> int:
     """Intern the past that was written at index `size`, and return its number. `step_prefetching` mirrors its hash."""
     new = pasts.size[0]
     hash = fold(fold(np.uint64(1), pasts.owner[new]), pasts.timeline[new])
@@ -80,7 +108,7 @@ def intern_past(pasts):
 
 
 @inlined
-def copy_past(pasts, past):
+def copy_past(pasts: Pasts, past: int) -> int:
     """Write a copy of `past` at index `size`, to be changed and interned."""
     new = pasts.size[0]
     pasts.owner[new] = pasts.owner[past]
@@ -96,8 +124,11 @@ def copy_past(pasts, past):
 
 
 @kernel
-def add_message(pasts, new, before, slot, bits):
-    """Add a message to `known`, and the messages that precede it at its destinations to `cover`."""
+def add_message(pasts: Pasts, new: int, before: int, slot: int, bits: Word) -> None:
+    """Add a message to `known`, and the messages that precede it at its destinations (`bits`) to `cover`.
+
+    `new` is the past being written, and `before` the sender's past before the send.
+    """
     for destination in range(pasts.newest.shape[1]):
         if (bits >> np.uint64(destination)) & np.uint64(1) != np.uint64(0):
             for word in range(pasts.own.shape[1]):
@@ -106,14 +137,14 @@ def add_message(pasts, new, before, slot, bits):
 
 
 @kernel
-def dependency_word(timelines, timeline, number, word):
+def dependency_word(timelines: Timelines, timeline: int, number: int, word: int) -> Word:
     """Return one word of the mask of messages that event `number` depends on, its own included; 0 for none."""
     if number <= 0:
         return np.uint64(0)
     if number >= MULTI_DEPENDENCY:
         messages = np.uint64(0)
         while timeline > 0:
-            if timelines.length[timeline] < 30 and (number >> timelines.length[timeline]) & 1:
+            if timelines.length[timeline] < DEPENDENCY_BITS and (number >> timelines.length[timeline]) & 1:
                 messages |= timelines.behind[timeline, word]
             timeline = timelines.earlier[timeline]
         return messages
@@ -123,14 +154,21 @@ def dependency_word(timelines, timeline, number, word):
 
 
 @kernel
-def has_happened(depends, length):
+def has_happened(depends: int, length: int) -> bool:
     """Return whether a dependency refers only to the first `length` events of a process."""
-    return depends <= length or (depends >= MULTI_DEPENDENCY and (depends - MULTI_DEPENDENCY) >> min(length, 30) <= 1)
+    if depends < MULTI_DEPENDENCY:
+        return depends <= length
+    events = depends - MULTI_DEPENDENCY  # bit k stands for event k
+    return events >> (min(length, DEPENDENCY_BITS) + 1) == 0
 
 
 @kernel
-def extend_timeline(timelines, sends, slots_per_process, timeline, event, delivery, depends):
-    """Return the timeline with one more event: a send, a delivery, or (`event` 0) an internal event."""
+def extend_timeline(space: SpaceTables, timeline: int, event: int, delivery: int, depends: int) -> int:
+    """Return the timeline with one more event: a send, a delivery, or (`event` 0) an internal event.
+
+    `delivery` is 1 for a delivery, and else 0.
+    """
+    timelines, sends = space.timelines, space.sends
     hash = mix(mix(mix(mix(np.uint64(5), timeline), event), delivery), depends)
     mask = np.uint64(len(timelines.table) - 1)
     place = hash & mask
@@ -154,7 +192,7 @@ def extend_timeline(timelines, sends, slots_per_process, timeline, event, delive
         own = dependency_word(timelines, timeline, depends, word)
         timelines.behind[new, word] = own | (sends.before[event, word] if event > 0 else np.uint64(0))
     if event > 0:
-        set_bit(timelines.behind[new], sends.sender[event] * slots_per_process + sends.number[event] - 1)
+        set_bit(timelines.behind[new], slot_of(sends, space.rules.per_process, event))
     timelines.hash[new] = hash
     timelines.table[place] = new + 1
     timelines.size[0] = new + 1
@@ -162,32 +200,32 @@ def extend_timeline(timelines, sends, slots_per_process, timeline, event, delive
 
 
 @kernel
-def past_after_internal(pasts, timelines, sends, slots_per_process, past, depends):
+def past_after_internal(space: SpaceTables, past: int, depends: int) -> int:
     """Return the past of a process just after an internal event on which others may depend."""
+    pasts = space.pasts
     new = copy_past(pasts, past)
-    pasts.timeline[new] = extend_timeline(timelines, sends, slots_per_process, pasts.timeline[past], 0, 0, depends)
+    pasts.timeline[new] = extend_timeline(space, pasts.timeline[past], 0, 0, depends)
     return intern_past(pasts)
 
 
 @kernel
-def past_after_send(pasts, sends, timelines, dest_bits, slots_per_process, past, event):
+def past_after_send(space: SpaceTables, past: int, event: int) -> int:
     """Return the past of the sender just after it has sent `event`."""
+    pasts, sends = space.pasts, space.sends
     new = copy_past(pasts, past)
     depends = sends.depends[event]
     if depends >= 0:
-        pasts.timeline[new] = extend_timeline(
-            timelines, sends, slots_per_process, pasts.timeline[past], event, 0, depends
-        )
+        pasts.timeline[new] = extend_timeline(space, pasts.timeline[past], event, 0, depends)
     sender = sends.sender[event]
-    slot = sender * slots_per_process + sends.number[event] - 1
-    bits = dest_bits[sends.dests[event]]
+    slot = slot_of(sends, space.rules.per_process, event)
+    bits = space.rules.dest_bits[sends.dests[event]]
     pasts.newest[new, sender] = sends.known_as[event]
     add_message(pasts, new, past, slot, bits)
     return intern_past(pasts)
 
 
 @inlined
-def newest_after_delivery(pasts, sends, past, event, process):
+def newest_after_delivery(pasts: Pasts, sends: Sends, past: int, event: int, process: int) -> int:
     """Return the newest send of `process` that the owner of `past` knows once it has delivered `event`."""
     mine = pasts.newest[past, process]
     theirs = sends.known_as[event] if process == sends.sender[event] else pasts.newest[sends.past[event], process]
@@ -195,17 +233,16 @@ def newest_after_delivery(pasts, sends, past, event, process):
 
 
 @inlined
-def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, past, event, depends):
+def past_after_delivery(space: SpaceTables, past: int, event: int, depends: int) -> int:
     """Return the past of a process just after it has delivered the message of `event`. `depends` is -1 unless the order
     is semantic."""
+    pasts, sends = space.pasts, space.sends
     new = copy_past(pasts, past)
     if depends >= 0:
-        pasts.timeline[new] = extend_timeline(
-            timelines, sends, slots_per_process, pasts.timeline[past], event, 1, depends
-        )
+        pasts.timeline[new] = extend_timeline(space, pasts.timeline[past], event, 1, depends)
     before = sends.past[event]
-    slot = sends.sender[event] * slots_per_process + sends.number[event] - 1
-    bits = dest_bits[sends.dests[event]]
+    slot = slot_of(sends, space.rules.per_process, event)
+    bits = space.rules.dest_bits[sends.dests[event]]
     for process in range(pasts.newest.shape[1]):
         pasts.newest[new, process] = newest_after_delivery(pasts, sends, past, event, process)
         for word in range(pasts.own.shape[1]):
@@ -217,7 +254,7 @@ def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, p
 
 
 @kernel
-def past_of_deliveries(pasts, sends, past, destination):
+def past_of_deliveries(pasts: Pasts, sends: Sends, past: int, destination: int) -> int:
     """Return a past whose `own` mask holds the deliveries at `destination` that `past` knows of.
 
     For the owner that is `past` itself. For another process it is the past before its newest known send, or else its
@@ -230,14 +267,15 @@ def past_of_deliveries(pasts, sends, past, destination):
 
 
 @inlined
-def hash_send(past, dests, depends, earlier):
+def hash_send(past: int, dests: int, depends: int, earlier: int) -> Word:
     """Return the hash of a send event."""
     return mix(fold(fold(fold(np.uint64(2), past), dests), depends), earlier)
 
 
 @kernel
-def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
+def intern_send(space: SpaceTables, past: int, dests: int, depends: int, earlier: int) -> int:
     """Return the number of the event in which the owner of `past` sends its next message to the set `dests`."""
+    pasts, sends = space.pasts, space.sends
     hash = hash_send(past, dests, depends, earlier)
     mask = np.uint64(len(sends.table) - 1)
     place = hash & mask
@@ -263,7 +301,7 @@ def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
         if depends < 0:
             sends.before[new, word] = ~np.uint64(0)
         else:
-            sends.before[new, word] = dependency_word(timelines, pasts.timeline[past], depends, word)
+            sends.before[new, word] = dependency_word(space.timelines, pasts.timeline[past], depends, word)
     sends.hash[new] = hash
     sends.table[place] = new + 1
     sends.size[0] = new + 1
@@ -272,7 +310,7 @@ def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
 
 
 @inlined
-def is_deliverable(pasts, sends, past, event):
+def is_deliverable(pasts: Pasts, sends: Sends, past: int, event: int) -> bool:
     """Return whether the owner of `past` has delivered all its messages that must precede that of `event`."""
     before = sends.past[event]
     owner = pasts.owner[past]
@@ -284,6 +322,6 @@ def is_deliverable(pasts, sends, past, event):
 
 
 @inlined
-def is_delivered(pasts, sends, slots_per_process, past, event):
+def is_delivered(pasts: Pasts, sends: Sends, slots_per_process: int, past: int, event: int) -> bool:
     """Return whether the message of `event` is delivered at the owner of `past`."""
-    return has_bit(pasts.own[past], sends.sender[event] * slots_per_process + sends.number[event] - 1)
+    return has_bit(pasts.own[past], slot_of(sends, slots_per_process, event))

@@ -1,10 +1,7 @@
 """Decodes the search's integers into Python values, for counterexamples and for properties written in Python.
 
-A `row` is a state vector (see `state_vectors`). A transition is an *action*: place * MAX_ALTERNATIVES + alternative.
-The *place* says what happens, and the *alternative* which of the model's possible reactions is taken. With n processes
-that each choose among `width` destination sets, the places are, in order: n * width sends, n internal steps, one joint
-step, n crashes, n restarts, and three for each packet in transit (`PACKET_ACTIONS`). So with n = 2 and width = 1, place
-1 is the send of process 2, and place 9 the receipt of the first packet.
+A `row` is a state vector (see `state_vectors`). A transition is an *action*, which has a *place* and an
+*alternative* (see `actions`).
 
 A *slot* is a message's bit in a mask, a *timeline* the list of one process's events, and a *signal* a control packet.
 """
@@ -20,17 +17,18 @@ from precede.checker.core.causal_past import LocalEvent, Past, Sent
 from precede.checker.core.result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics.local_steps import in_causal_order
 from precede.models import Message, Packet, Signal, State
+from .actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
 from .enabled_actions import RENDEZVOUS
 from .local_steps import SIMULTANEOUS
 from .state_space import StateSpace
 from .state_vectors import FAULT_BITS
-from .successors import MAX_ALTERNATIVES
 from .tables import Array, find_slot, pair_key
 
 GlobalState = tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]
 """Per process (model state, past), and the packets in transit with the past before their own sends."""
 
 PACKET_ACTIONS = ("receive", "duplicate", "lose")
+"""The names of RECEIPT, DUPLICATION and LOSS."""
 
 
 class PacketInTransit(NamedTuple):
@@ -181,7 +179,7 @@ class Decoder:
         return FullState(
             tuple((*self.decode_local(o), self.decode_held(o), int(locals_.earlier[o])) for o in row[:n].tolist()),
             tuple(self.decode_transit(number) for number in self.packet_numbers(row)),
-            tuple(faults >> FAULT_BITS * kind & (1 << FAULT_BITS) - 1 for kind in range(4)),
+            tuple((faults >> (FAULT_BITS * kind)) % (1 << FAULT_BITS) for kind in range(4)),
         )
 
     def decode_path(self, row: Array, actions: Iterable[int]) -> tuple[Schedule, Array]:
@@ -218,9 +216,9 @@ class Decoder:
     def kind(self, row: Array, action: int) -> str:
         """Classify an action as Send, SendAndDeliverOwn (the sender delivers its own copy within the send), Receive,
         ReceiveSignal, Internal, Joint or Fault."""
-        space, n = self.space, self.space.processes
+        space, places = self.space, self.space.system.places
         place, width = action // MAX_ALTERNATIVES, space.system.width
-        if place < n * width:
+        if place < places.internal:
             process, choice = divmod(place, width)
             to_itself = process + 1 in space.sets[space.choices[process, choice]]
             if not (to_itself and space.rules.takes_own):
@@ -228,61 +226,62 @@ class Decoder:
             left = self._transmitted_packets(row, action)
             waits = any(space.packets.event[packet] and space.packets.to[packet] == process for packet in left)
             return "Send" if waits else "SendAndDeliverOwn"
-        place -= n * width
-        if place <= n:
-            return "Internal" if place < n else "Joint"
-        place -= 3 * n + 1
-        if place < 0 or place % 3:
+        if place <= places.joint:
+            return "Internal" if place < places.joint else "Joint"
+        if not (packet := self._received_packet(row, place)):
             return "Fault"
-        return "Receive" if space.packets.event[row[space.system.head + place // 3]] else "ReceiveSignal"
+        return "Receive" if space.packets.event[packet] else "ReceiveSignal"
+
+    def _received_packet(self, row: Array, place: int) -> int:
+        """Return the packet that an action with this place receives; 0 if it is no receipt."""
+        index, kind = divmod(place - self.space.system.places.packet, PLACES_PER_PACKET)
+        return int(row[self.space.system.head + index]) if index >= 0 and kind == RECEIPT else 0
 
     def _decode_event(self, row: Array, action: int, order: list[int]) -> tuple[Event, int | None]:
         """Return the event of an action, and the index in `order` of the packet that it removes from transit."""
-        space, n = self.space, self.space.processes
+        space, n, places = self.space, self.space.processes, self.space.system.places
         place, alternative = divmod(action, MAX_ALTERNATIVES)
         width = space.system.width
-        if place < n * width:
+        if place < places.internal:
             process, choice = divmod(place, width)
             return SendEvent(process + 1, space.sets[space.choices[process, choice]], alternative), None
-        place -= n * width
-        if place < n:
-            return InternalEvent(place + 1, alternative), None
-        if place == n:
+        if place < places.joint:
+            return InternalEvent(place - places.internal + 1, alternative), None
+        if place == places.joint:
             return JointEvent(alternative), None
-        place -= n + 1
-        if place < 2 * n:
-            return FaultEvent("crash" if place < n else "restart", place % n + 1, None, alternative), None
-        index, kind = divmod(place - 2 * n, 3)
+        if place < places.restart:
+            return FaultEvent("crash", place - places.crash + 1, None, alternative), None
+        if place < places.packet:
+            return FaultEvent("restart", place - places.restart + 1, None, alternative), None
+        index, kind = divmod(place - places.packet, PLACES_PER_PACKET)
         packet = int(row[space.system.head + index])
         channel = int(space.packets.channel[packet]) % (n * n)  # crash notices have the numbers above
         equal_ahead = self.packet_numbers(row)[:index].count(packet)
-        removed = [position for position, other in enumerate(order) if other == packet][equal_ahead]
-        place = sum(int(space.packets.channel[other]) % (n * n) == channel for other in order[:removed])
+        removed = [at for at, other in enumerate(order) if other == packet][equal_ahead]
+        position = sum(int(space.packets.channel[other]) % (n * n) == channel for other in order[:removed])
         sender, to = divmod(channel, n)
-        if kind:
-            fault = PACKET_ACTIONS[kind]
-            return FaultEvent(fault, to + 1, sender + 1, place), removed if fault == "lose" else None
+        if kind in (DUPLICATION, LOSS):
+            return FaultEvent(PACKET_ACTIONS[kind], to + 1, sender + 1, position), removed if kind == LOSS else None
         sent = self.decode_transit(packet).sent
         message = sent.id if sent else None
         if space.calls.model.direct and not space.bounds.duplicates:
             return ReceiveEvent(to + 1, message, alternative), removed
-        return ReceiveEvent(to + 1, message, alternative, sender + 1, place), removed
+        return ReceiveEvent(to + 1, message, alternative, sender + 1, position), removed
 
     def _transmitted_packets(self, row: Array, action: int) -> list[int]:
         """Return the packets that the local step of an action transmits, in their order."""
-        space, n = self.space, self.space.processes
+        space, places = self.space, self.space.system.places
         place, alternative = divmod(action, MAX_ALTERNATIVES)
         width = space.system.width
         step = -1
-        if place < n * width:
+        if place < places.internal:
             process, choice = divmod(place, width)
             step = int(space.send_steps.items[space.locals.sends[row[process]] + choice])
             if space.system.channel == RENDEZVOUS:
                 return self._packets_after_rendezvous(row, process, step, alternative)
-        elif place < n * width + n:
-            step = int(space.locals.internal[row[place - n * width]])
-        elif place >= n * width + 3 * n + 1 and (place - n * width - 3 * n - 1) % 3 == 0:
-            packet = int(row[space.system.head + (place - n * width - 3 * n - 1) // 3])
+        elif place < places.joint:
+            step = int(space.locals.internal[row[place - places.internal]])
+        elif packet := self._received_packet(row, place):
             step = self._receive_step(int(row[space.packets.to[packet]]), packet)
         return [] if step < 0 else self._step_packets(step + alternative)
 

@@ -12,7 +12,7 @@ import numpy as np
 from precede.checker.core.result import Schedule
 from .search import CycleFinder, Search, ViolationSite
 from .tables import Array
-from .visited import expand_depth_first, reserve_index, reserve_rows, widen_rows
+from .visited import DepthFirstStack, expand_depth_first, reserve_index, reserve_rows, widen_rows
 
 BLOCK_SIZE = 256
 """The number of states expanded between two checks of the limits."""
@@ -26,25 +26,22 @@ class DepthFirstSearch(Search):
         self.workers = (self.new_buffers(1),)
         self.rows = self.new_initial_store()
         self.depths = np.zeros(0, np.int32)
-        stack = np.zeros(1, np.int64)
-        stack_size = np.ones(1, np.int64)
-        done = np.zeros(3, np.int64)
+        numbers, size = np.zeros(1, np.int64), np.ones(1, np.int64)  # the initial state has the number 0
+        stack = DepthFirstStack(numbers, size, self.depths, np.zeros(1, np.int64), np.zeros(1, np.int64))
         checked = 0
-        while stack_size[0] > 0:
+        while stack.size[0] > 0:
             budget = self._expansion_budget()
             max_new = budget * self.max_successors
             worker = self.workers[0]
             self.reset_buffers(worker, 1)
             self.rows = reserve_index(reserve_rows(self.rows, max_new), max_new)
             self.depths.resize(len(self.rows.row), refcheck=False)
-            if len(stack) < stack_size[0] + max_new:
-                stack.resize(2 * int(stack_size[0] + max_new), refcheck=False)
-            done[:2] = 0
-            arguments = (*self.kernel_arguments(worker), self.rows, budget, done)
-            expand_depth_first(stack, stack_size, self.depths, *arguments)
-            self.transitions += int(done[1])
+            if len(stack.numbers) < stack.size[0] + max_new:
+                stack.numbers.resize(2 * int(stack.size[0] + max_new), refcheck=False)
+            expand_depth_first(self.space.kernel_tables, worker, self.rows, stack, budget)
+            self.transitions = int(stack.transitions[0])
             self.states = int(self.rows.size[0])
-            self.depth = int(done[2])
+            self.depth = int(stack.max_depth[0])
             self.collect_violations(worker.found, lambda row: int(self.depths[row]))
             if worker.missing.row_count[0] and not self.compute_missing(worker.missing):
                 return
@@ -52,7 +49,7 @@ class DepthFirstSearch(Search):
             checked = self.states
             if self.is_decided:
                 return
-            if self.watch.must_stop(self.states, self.transitions, int(stack_size[0]), self.depth):
+            if self.watch.must_stop(self.states, self.transitions, int(stack.size[0]), self.depth):
                 return
         self.complete = True
 

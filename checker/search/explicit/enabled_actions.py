@@ -8,7 +8,7 @@ Only the receipts that the channel offers are listed as missing, so the model ge
 a state must know is listed as a *query*, which `speculative_calls` answers without building a step.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -16,12 +16,23 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Words
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
+from .actions import ActionPlaces
+from .causal_pasts import bit_in_word, slot_of
 from .interning import find_joint
-from .local_steps import UNKNOWN, WAITS
+from .local_steps import WAITS
 from .protocol_tables import OPTIONAL
-from .state_vectors import CRASHES, RESTARTS, faults_used
-from .tables import CRASHED_ID, Array, find_slot, mix, pair_key
+from .state_vectors import CRASHES, RESTARTS, Scratch, faults_used
+from .tables import (
+    CRASHED_ID,
+    UNKNOWN,
+    IntMap,
+    SpaceTables,
+    find_slot,
+    mix,
+    pair_key,
+)
 
 NEGATIVE_INDICES = False
 
@@ -29,7 +40,10 @@ UNORDERED = 0
 FIFO = 1
 FIFO_DELIVERY = 2
 RENDEZVOUS = 3
+"""The channel rules."""
+
 UNKNOWN_STEP = -9
+"""In place of the step of a receipt that is not computed yet; it differs from all other codes for steps."""
 
 QUERY = 1 << 30
 """A pair (local state, QUERY + packet) asks whether a packet that its queue holds back would wait needlessly. The pair
@@ -54,6 +68,7 @@ class SystemConfig(NamedTuple):
     has_internal: bool
     has_joint: bool
     partial_sends: bool  # a message that only crashed processes know need not be delivered
+    places: ActionPlaces
     checks_queued: bool = False  # NoNeedlessDelay is checked, also on the packets that a queue holds back
     reports_recoveries: bool = False  # the model has `recover`, and labels whose executions are counted
 
@@ -61,66 +76,67 @@ class SystemConfig(NamedTuple):
 class ScenarioMasks(NamedTuple):
     """A scenario, which prescribes the sends and some orders of arrival, as arrays."""
 
-    on: Array  # empty if there is no scenario
-    choice: Array  # [p, k]: the destination set that p chooses for its send k (from 0); -1 beyond its last
-    after: Array  # [p, k]: mask of the messages that p must have delivered before that send
-    arrived: Array  # [p, slot]: mask of the messages that must have arrived at p before it may receive this one
+    on: Bytes  # empty if there is no scenario
+    choice: Int32s  # [p, k]: the destination set that p chooses for its send k (from 0); -1 beyond its last
+    after: Words  # [p, k]: mask of the messages that p must have delivered before that send
+    arrived: Words  # [p, slot]: mask of the messages that must have arrived at p before it may receive this one
 
 
 class MissingSteps(NamedTuple):
     """Lists of the local steps that Python must still compute, each with its count. Duplicates may occur."""
 
-    pairs: Array  # (local state, packet) pairs whose receipt is missing
-    pair_count: Array
-    locals: Array  # local states whose sends are missing
-    local_count: Array
-    others: Array  # local states whose internal steps and faults are missing
-    other_count: Array
-    joints: Array  # combinations of local states whose joint steps are missing
-    joint_count: Array
-    rows: Array  # the states to expand again afterwards
-    row_count: Array
-    length: Array  # the required length of state vectors, if one was too short; else 0
+    pairs: Int32s  # (local state, packet) pairs whose receipt is missing
+    pair_count: Int64s
+    locals: Int32s  # local states whose sends are missing
+    local_count: Int64s
+    others: Int32s  # local states whose internal steps and faults are missing
+    other_count: Int64s
+    joints: Int32s  # combinations of local states whose joint steps are missing
+    joint_count: Int64s
+    rows: Int32s  # the states to expand again afterwards
+    row_count: Int64s
+    length: Int64s  # the required length of state vectors, if one was too short; else 0
 
 
 @inlined
-def look_up_receive(local, packet, known_steps, missing):
+def look_up_receive(local: int, packet: int, known_steps: IntMap, missing: MissingSteps) -> int:
     """Return the step that receives `packet`, or WAITS or WAITS_NEEDLESSLY.
 
     If it is not computed yet, return UNKNOWN_STEP, and list it in `missing` unless that is full.
     """
     place = find_slot(known_steps.keys, pair_key(local, packet))
     if known_steps.keys[place] != np.uint64(0):
-        return np.int64(known_steps.values[place])
+        return known_steps.values[place]
     if missing.pair_count[0] < len(missing.pairs):
         missing.pairs[missing.pair_count[0], 0] = local
         missing.pairs[missing.pair_count[0], 1] = packet
         missing.pair_count[0] += 1
-    return np.int64(UNKNOWN_STEP)
+    return UNKNOWN_STEP
 
 
 @inlined
-def blocks_queue(step, system):
+def blocks_queue(step: int, system: SystemConfig) -> bool:
     """Return whether a packet whose receipt is `step` keeps the packets behind it from being offered, or may do so."""
     return system.queued and (step >= 0 or step == UNKNOWN_STEP or system.channel == FIFO_DELIVERY)
 
 
 @kernel
-def look_up_receives(row, count, system, packets, known_steps, missing, status):
+def look_up_receives(space: SpaceTables, missing: MissingSteps, row: Int32s, count: int, status: Int64s) -> bool:
     """Write each packet's receive step into `status`, or list it in `missing`. Return whether all are known.
 
     A packet that its queue holds back has no step: it WAITS, or with `system.checks_queued` perhaps WAITS_NEEDLESSLY.
     """
+    system, packets, known_steps = space.system, space.packets, space.known_steps
     complete = True
-    blocked_channel = np.int64(-1)
+    blocked_channel = -1
     for index in range(count):
-        packet = np.int64(row[system.head + index])
+        packet = row[system.head + index]
         local = row[packets.to[packet]]
-        step = np.int64(WAITS)
+        step = WAITS
         if not system.queued or packets.channel[packet] != blocked_channel:
             step = look_up_receive(local, packet, known_steps, missing)
             if blocks_queue(step, system):
-                blocked_channel = np.int64(packets.channel[packet])
+                blocked_channel = packets.channel[packet]
         elif system.checks_queued and packets.event[packet] > 0:
             step = look_up_receive(local, QUERY + packet, known_steps, missing)
         status[index] = step
@@ -130,8 +146,9 @@ def look_up_receives(row, count, system, packets, known_steps, missing, status):
 
 
 @kernel
-def report_recoveries(row, system, locals, known_steps, missing):
+def report_recoveries(space: SpaceTables, missing: MissingSteps, row: Int32s) -> bool:
     """List in `missing` the local states that may now crash and then restart. Return whether all were known already."""
+    system, locals, known_steps = space.system, space.locals, space.known_steps
     if faults_used(row, system, CRASHES) >= system.crashes or faults_used(row, system, RESTARTS) >= system.restarts:
         return True
     complete = True
@@ -143,10 +160,11 @@ def report_recoveries(row, system, locals, known_steps, missing):
 
 
 @inlined
-def prefetch_look_ups(row, system, locals, to, known_steps):
+def prefetch_look_ups(space: SpaceTables, row: Int32s) -> None:
     """Start loading the entries that `look_up_sends` and `look_up_receives` will read for this state."""
+    system, to, known_steps = space.system, space.packets.to, space.known_steps
     for process in range(system.processes):
-        prefetch(locals.sent, row[process])
+        prefetch(space.locals.sent, row[process])
     mask = np.uint64(len(known_steps.keys) - 1)
     for index in range(system.head, len(row)):
         packet = row[index]
@@ -158,8 +176,9 @@ def prefetch_look_ups(row, system, locals, to, known_steps):
 
 
 @inlined
-def prefetch_steps(row, system, to, known_steps, steps):
+def prefetch_steps(space: SpaceTables, row: Int32s) -> None:
     """Start loading the steps that probably receive the packets of this state. Call `prefetch_look_ups` earlier."""
+    system, to, known_steps, steps = space.system, space.packets.to, space.known_steps, space.steps
     mask = np.uint64(len(known_steps.keys) - 1)
     for index in range(system.head, len(row)):
         packet = row[index]
@@ -173,11 +192,12 @@ def prefetch_steps(row, system, to, known_steps, steps):
 
 
 @kernel
-def look_up_sends(row, system, locals, missing):
+def look_up_sends(space: SpaceTables, missing: MissingSteps, row: Int32s) -> tuple[bool, bool]:
     """Return whether all needed send steps are computed, and whether the bound allows another send.
 
     Local states whose send steps are not computed yet are listed in `missing`.
     """
+    system, locals = space.system, space.locals
     total = 0
     for process in range(system.processes):
         total += locals.sent[row[process]]
@@ -194,8 +214,9 @@ def look_up_sends(row, system, locals, missing):
 
 
 @kernel
-def look_up_others(row, system, locals, joints, missing):
+def look_up_others(space: SpaceTables, missing: MissingSteps, row: Int32s) -> bool:
     """Return whether the internal, joint and fault steps are computed; list the others in `missing`."""
+    system, locals, joints = space.system, space.locals, space.joints
     complete = True
     if system.has_internal or system.crashes > 0:
         for process in range(system.processes):
@@ -214,32 +235,25 @@ def look_up_others(row, system, locals, joints, missing):
 
 
 @kernel
-def select_receives(row, count, system, packets, status, allowed):
-    """Mark in `allowed` the packets that can be received now, and return their number.
+def select_receives(space: SpaceTables, scratch: Scratch, row: Int32s, count: int) -> int:
+    """Mark in `scratch.allowed` the packets that can be received now, and return their number.
 
-    On unordered channels only the first of several equal packets is marked. On ordered channels the state vector lists
-    each channel's packets in the order of transmission.
+    `look_up_receives` must have filled `scratch.status`, which has no step for a packet that its queue holds back. On
+    unordered channels only the first of several equal packets is marked.
     """
-    total = 0
+    head, total = space.system.head, 0
     for index in range(count):
-        packet = row[system.head + index]
-        ok = status[index] >= 0
-        if system.channel == UNORDERED or system.channel == RENDEZVOUS:
-            ok = ok and (index == 0 or row[system.head + index - 1] != packet)
-        else:
-            other = index - 1
-            while ok and other >= 0 and packets.channel[row[system.head + other]] == packets.channel[packet]:
-                if system.channel == FIFO_DELIVERY or status[other] >= 0:
-                    ok = False
-                other -= 1
-        allowed[index] = ok
-        total += ok
+        is_repetition = not space.system.queued and index > 0 and row[head + index - 1] == row[head + index]
+        is_allowed = scratch.status[index] >= 0 and not is_repetition
+        scratch.allowed[index] = is_allowed
+        total += 1 if is_allowed else 0
     return total
 
 
 @kernel
-def has_undelivered(row, system, pasts, locals):
+def has_undelivered(space: SpaceTables, row: Int32s) -> bool:
     """Return whether some message is undelivered at a destination that has not crashed."""
+    system, pasts, locals = space.system, space.pasts, space.locals
     for process in range(system.processes):
         if system.partial_sends and locals.model[row[process]] == CRASHED_ID:
             continue
@@ -256,44 +270,39 @@ def has_undelivered(row, system, pasts, locals):
 
 
 @kernel
-def has_spontaneous_step(row, system, locals, flags, joints):
-    """Return whether a joint step or a forced internal step is enabled. `flags` are those of the local steps."""
+def has_spontaneous_step(space: SpaceTables, row: Int32s) -> bool:
+    """Return whether a joint step or a forced internal step is enabled."""
+    system, joints = space.system, space.joints
     if system.has_internal:
         for process in range(system.processes):
-            step = locals.internal[row[process]]
-            if step >= 0 and flags[step] & OPTIONAL == 0:  # optional steps come last
+            step = space.locals.internal[row[process]]
+            if step >= 0 and space.steps.flags[step] & OPTIONAL == 0:  # optional steps come last
                 return True
     return system.has_joint and joints.first[find_joint(joints, row, system.processes)] >= 0
 
 
 @kernel
-def scenario_allows(row, count, head, index, script, pasts, sends, held, locals, packets, allowed):
+def scenario_allows(space: SpaceTables, scratch: Scratch, row: Int32s, count: int, packet: int) -> bool:
     """Return whether all messages that the scenario puts before this packet are delivered, held or waiting."""
-    packet = row[head + index]
+    packets, held = space.packets, space.held
     if packets.slot[packet] < 0:
         return True
     to = packets.to[packet]
-    first = script.arrived[to, packets.slot[packet]]
-    past = locals.past[row[to]]
-    for word in range(len(first)):
-        wanted = first[word] & ~pasts.own[past, word]
-        for other in range(count):
-            candidate = row[head + other]
-            slot = packets.slot[candidate]
-            if packets.to[candidate] == to and not allowed[other] and slot >= 0 and slot >> 6 == word:
-                wanted &= ~(np.uint64(1) << np.uint64(slot & 63))
-        for other in range(count):  # a message with several packets waits only if all of them do
-            candidate = row[head + other]
-            slot = packets.slot[candidate]
-            if packets.to[candidate] == to and allowed[other] and slot >= 0 and slot >> 6 == word:
-                wanted |= first[word] & ~pasts.own[past, word] & (np.uint64(1) << np.uint64(slot & 63))
-        item = locals.held[row[to]]
+    required = space.script.arrived[to, packets.slot[packet]]
+    for word in range(len(required)):
+        waiting = receivable = np.uint64(0)
+        for index in range(count):
+            other = row[space.system.head + index]
+            if packets.to[other] == to and scratch.allowed[index]:
+                receivable |= bit_in_word(packets.slot[other], word)
+            elif packets.to[other] == to:
+                waiting |= bit_in_word(packets.slot[other], word)
+        arrived = waiting & ~receivable  # a message with several packets waits only if all of them do
+        arrived |= space.pasts.own[space.locals.past[row[to]], word]
+        item = space.locals.held[row[to]]
         while item > 0:
-            event = held.event[item]
-            slot = sends.sender[event] * script.choice.shape[1] + sends.number[event] - 1
-            if slot >> 6 == word:
-                wanted &= ~(np.uint64(1) << np.uint64(slot & 63))
+            arrived |= bit_in_word(slot_of(space.sends, space.rules.per_process, held.event[item]), word)
             item = held.rest[item]
-        if wanted != np.uint64(0):
+        if required[word] & ~arrived != np.uint64(0):
             return False
     return True

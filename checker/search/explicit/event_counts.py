@@ -4,6 +4,8 @@ A result is *vacuous* if a property holds only because nothing was sent or deliv
 with its causal past, whose *owner* is that process. *Light* pasts merge similar sends into one *representative*.
 """
 
+# mypy: disable-error-code="no-any-return"
+
 from __future__ import annotations
 
 from collections.abc import Iterable
@@ -12,11 +14,16 @@ import numpy as np
 
 from precede.checker.core.result import EventCounts, PropertyResult
 from precede.checker.core.vacuity import downgrade_vacuous
+from precede.checker.support.native.arrays import Bytes, Int32s
 from precede.checker.support.native.kernels import kernel
 from .causal_pasts import has_bit
 from .property_monitors import Properties, PropertyMonitor
 from .state_space import StateSpace
-from .tables import Array
+from .tables import (
+    Array,
+    Pasts,
+    Sends,
+)
 
 
 def weigh_evidence(
@@ -56,7 +63,7 @@ def may_have_refused_send(space: StateSpace) -> bool:
 
 
 @kernel
-def mark_events(wanted, pasts, sends, per_process, sent, delivered):  # type: ignore[no-untyped-def]
+def mark_events(wanted: Int32s, pasts: Pasts, sends: Sends, per_process: int, sent: Bytes, delivered: Bytes) -> None:
     """For each past in `wanted`, mark its owner's newest send in `sent` and its owner's deliveries in `delivered`."""
     for past in wanted:
         owner = pasts.owner[past]

@@ -2,14 +2,15 @@
 
 Only *fair* cycles count. If P ticks for ever while Q could receive a packet all the time, the scheduler is at fault,
 not the model. So an *obligation* (`duty`) that stays enabled must be taken: the receipt of a packet, the internal steps
-of a process, the joint steps of all, or a send that the scenario (`script`) prescribes. A strongly connected component
-has a fair cycle exactly when each obligation is disabled in one of its states or taken inside it.
+of a process, the joint steps of all, or a send that the scenario prescribes (`obligations`). A strongly connected
+component has a fair cycle exactly when each obligation is disabled in one of its states or taken inside it.
 
 `find_lasso` looks for such a cycle with an undelivered message. A cycle changes no causal past and uses no fault, so
 all its states lack the same deliveries. `find_livelock` looks for a component that refuses one send throughout, and
 that no *progress step* (any but a fault, an optional step or an unscripted send) leaves.
 
-States are integer vectors (`row`) in two stores, the `halves`: state 2 i is entry i of `even`, 2 i + 1 that of `odd`.
+States are integer vectors (`row`) in two stores, the *halves*: state number 2 i + h is entry i of half h. The graphs
+here contain only some states, which are numbered anew as *nodes*.
 """
 
 from __future__ import annotations
@@ -20,101 +21,114 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from precede.checker.core.limits import Aborted
+from precede.checker.support.native.arrays import Bools, Bytes, Int32s, Int64s
 from precede.checker.support.native.kernels import kernel
-from .enabled_actions import SystemConfig, has_undelivered
-from .protocol_tables import OPTIONAL
+from .enabled_actions import has_undelivered
+from .obligations import NO_DUTY, obligation_of
 from .search import Lasso, Search
-from .successors import MAX_ALTERNATIVES, expand_state, first_packet_action
-from .tables import Array, StateStore, append
+from .successors import ThreadBuffers, expand_state
+from .tables import Array, SpaceTables, StateStore, append
 from .visited import find_state
 
 if TYPE_CHECKING:
     from networkx import MultiDiGraph
 
+BLOCK_SIZE, MAX_BLOCK_EDGES = 4096, 1_000_000
+"""The most states that are expanded between two checks of the limits, and the most edges that they could have."""
 
-# mypy: disable-error-code="no-untyped-def"
+OUTSIDE = -1
+"""The target of an edge that lies on no cycle of interest, for example because it changes a past or uses a fault."""
+NO_ACTION = -1
+"""The action of an edge that only records an enabled obligation: a receipt that the scenario holds back."""
 
-
-BLOCK_SIZE = 4096
+GraphEdge = tuple[int, int, int]
+"""An edge as networkx names it: its source, its target, and its key among parallel edges."""
 
 
 class Edges(NamedTuple):
-    """Transitions out of states that have an undelivered message.
+    """A table of transitions. Their ends are states or nodes."""
 
-    `target` is -1 if the step changes a past or uses a fault, and so lies on no cycle. `duty` is the packet's number
-    for a receipt, -1 - p for an internal step of process p, -1 - n for a joint step, -2 - n - p for a scripted send of
-    p, and 0 for a step that fairness does not require.
-    """
+    source: Int32s
+    target: Int32s  # or OUTSIDE
+    action: Int32s  # see `actions`; or NO_ACTION
+    duty: Int32s  # the obligation that it fulfils
+    size: Int64s
 
-    source: Array
-    target: Array
-    action: Array
-    duty: Array
-    size: Array
+
+class StoredStates(NamedTuple):
+    """The states of a finished search."""
+
+    even: StateStore
+    odd: StateStore
+    is_split: bool  # whether the top bit of a state's hash selects its half; else all states are in `even`
+
+    def row_of(self, number: int) -> Array:
+        """Return the vector of the state with this number."""
+        index, half = divmod(number, 2)
+        row: Array = (self.odd if half else self.even).row[index]
+        return row
+
+    def count_numbers(self) -> int:
+        """Return a number above those of all states. The smaller half leaves some numbers unused."""
+        return 2 * int(max(self.even.size[0], self.odd.size[0]))
+
+
+class ComponentGraph(NamedTuple):
+    """A graph of nodes, divided into its strongly connected components."""
+
+    states: Array  # for each node: the number of its state
+    component: Array  # for each node: the number of its component, from 0
+    edges: Edges
+    inside: Bools  # for each edge: whether it stays inside a component
+
+
+class LivelockCandidates(NamedTuple):
+    """The states that refuse a send and have progress steps, none of which changes a causal past."""
+
+    numbers: Array  # in ascending order
+    rows: Int32s
+    refused: Bytes  # for each: the sends that it refuses, as packed bits
 
 
 @kernel
-def has_same_history(row, new, system, locals):
+def has_same_history(space: SpaceTables, row: Int32s, new: Int32s) -> bool:
     """Return whether two state vectors have the same causal pasts and the same fault counts."""
-    for process in range(system.processes):
-        if locals.past[row[process]] != locals.past[new[process]]:
+    processes, pasts = space.system.processes, space.locals.past
+    for process in range(processes):
+        if pasts[row[process]] != pasts[new[process]]:
             return False
-    return system.head == system.processes or row[system.processes] == new[system.processes]
-
-
-@kernel
-def obligation_of(row, action, system, is_scripted, first_internal, flags):
-    """Return the obligation that an action fulfils (see `Edges`); 0 for faults, optional steps and unscripted sends.
-
-    `first_internal` has the first internal step of each local state, and `flags` those of the local steps.
-    """
-    place = action // MAX_ALTERNATIVES
-    internal = system.processes * system.width
-    if place < internal:
-        return -2 - system.processes - place // system.width if is_scripted else 0
-    if place < internal + system.processes:
-        step = first_internal[row[place - internal]] + action % MAX_ALTERNATIVES
-        return 0 if flags[step] & OPTIONAL else internal - place - 1
-    if place == internal + system.processes:
-        return internal - place - 1
-    place -= first_packet_action(system)
-    if place >= 0 and place % 3 == 0:
-        return row[system.head + place // 3]
-    return 0
+    has_fault_counts = space.system.head > processes
+    return not has_fault_counts or row[processes] == new[processes]
 
 
 @kernel
 def add_edges(
-    even, odd, split, begin, end, edges, pasts, sends, held, locals, packets, steps, known_steps, send_steps,
-    local_packets, joints, joint_steps, system, script, missing, found, scratch, successors,
-):  # fmt: skip
-    """Add the edges of the states `begin` to `end - 1` (2 i + h: entry i of half h). `edges` must have capacity."""
+    space: SpaceTables, buffers: ThreadBuffers, stored: StoredStates, begin: int, end: int, edges: Edges
+) -> None:
+    """Add the edges of those of the states `begin` to `end - 1` that have an undelivered message.
+
+    `edges` must have capacity, and all local steps must be computed.
+    """
+    successors = buffers.successors
     for number in range(begin, end):
-        half = number & 1
-        rows = even if half == 0 else odd
-        if number >> 1 >= rows.size[0]:
+        rows = stored.even if number % 2 == 0 else stored.odd
+        if number // 2 >= rows.size[0]:
             continue
-        row = rows.row[number >> 1]
-        if not has_undelivered(row, system, pasts, locals):
+        row = rows.row[number // 2]
+        if not has_undelivered(space, row):
             continue
         successors.size[0] = 0
-        expand_state(
-            row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
-            joint_steps, system, script, missing, found, scratch, successors,
-        )  # fmt: skip
+        expand_state(space, buffers, row, number)
         for index in range(successors.size[0]):
             new = edges.size[0]
             edges.source[new] = number
-            edges.target[new] = -1
+            edges.target[new] = OUTSIDE
             edges.action[new] = successors.action[index]
-            edges.duty[new] = obligation_of(
-                row, successors.action[index], system, len(script.on) > 0, locals.internal, steps.flags
-            )
-            if has_same_history(row, successors.row[index], system, locals):
-                hash = successors.hash[index]
-                other = np.int64(hash >> np.uint64(63)) if split else np.int64(0)
-                target = find_state(even if other == 0 else odd, successors.row[index], hash)
-                edges.target[new] = 2 * target + other
+            edges.duty[new] = obligation_of(space, row, successors.action[index])
+            after, hash = successors.row[index], successors.hash[index]
+            if has_same_history(space, row, after):
+                half = 1 if stored.is_split and hash >> np.uint64(63) != np.uint64(0) else 0
+                edges.target[new] = 2 * find_state(stored.even if half == 0 else stored.odd, after, hash) + half
             edges.size[0] = new + 1
 
 
@@ -124,28 +138,75 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
     With `split`, the top bit of a state's hash selects its half; else all states are in the first half. With the `bit`
     of Agreement, another process must have delivered the message.
     """
-    system = search.space.system  # Agreement also covers messages that only crashed processes have delivered
-    edges = _collect_edges(search, halves, split, system if bit is None else system._replace(partial_sends=False))
-    inner = edges.target >= 0
-    if not inner.any():
+    even, odd = halves
+    stored, tables = StoredStates(even, odd, split), search.space.kernel_tables
+    if bit is not None:  # Agreement also covers messages that only crashed processes have delivered
+        tables = tables._replace(system=tables.system._replace(partial_sends=False))
+    edges = _collect_edges(search, tables, stored)
+    if np.all(edges.target < 0):
         return None
-    is_node = np.zeros(2 * max(int(half.size[0]) for half in halves), bool)
-    is_node[edges.source] = is_node[edges.target[inner]] = True
-    nodes, node_of = np.flatnonzero(is_node), np.cumsum(is_node, dtype=np.int32) - 1
-    sources, targets = node_of[edges.source], node_of[edges.target[inner]]
-    _, component = find_strong_components(len(nodes), sources[inner], targets)
-    inside = np.zeros(len(edges.source), bool)
-    inside[inner] = component[sources[inner]] == component[targets]
+    graph = _find_components(*_number_nodes(edges, stored.count_numbers()))
+    del edges  # frees much memory: the graph has its own sources and targets
     _check_limits(search)
-    if not (fair := find_fair_components(component, sources, inside, edges.duty)):
+    if not (fair := find_fair_components(graph.component, graph.edges.source, graph.inside, graph.edges.duty)):
         return None
-    representative = nodes[np.unique(component, return_index=True)[1]]
+    _, first_nodes = np.unique(graph.component, return_index=True)
     for chosen in fair:
-        number = representative[chosen]
-        row = halves[number & 1].row[number >> 1]
+        row = stored.row_of(graph.states[first_nodes[chosen]])  # all its states have the same deliveries
         if bit is None or len(search.monitor.global_monitor.find_violations(bit, row[None])):
-            return find_fair_cycle(nodes, component == chosen, sources, inner, targets, inside, edges)
+            return find_fair_cycle(graph, chosen)
     return None
+
+
+def _collect_edges(search: Search, tables: SpaceTables, stored: StoredStates) -> Edges:
+    """Return the transitions out of all stored states that have an undelivered message."""
+    edges, worker, total = new_edges(0), search.workers[0], stored.count_numbers()
+    block = max(2, min(BLOCK_SIZE, MAX_BLOCK_EDGES // search.max_successors))
+    has_arrivals = search.space.script.arrived.any()
+    for begin in range(0, total, block):
+        batch = new_edges(block * search.max_successors)
+        search.reset_buffers(worker, 1)
+        add_edges(tables, worker, stored, begin, min(begin + block, total), batch)
+        batch = _trim(batch)
+        append(edges, batch.source, batch.target, batch.action, batch.duty)
+        if has_arrivals:  # a receipt that only the scenario prevents counts as enabled, and is never taken
+            for number in np.unique(batch.source[batch.target >= 0]):
+                for packet in search.held_by_scenario(stored.row_of(number)):
+                    append(edges, *np.array([[number], [OUTSIDE], [NO_ACTION], [packet]]))
+        _check_limits(search)
+    return _trim(edges)
+
+
+def new_edges(capacity: int) -> Edges:
+    """Return an empty edge list of the given capacity."""
+    source, target, action, duty = (np.zeros(capacity, np.int32) for _ in range(4))
+    return Edges(source, target, action, duty, np.zeros(1, np.int64))
+
+
+def _trim(edges: Edges) -> Edges:
+    """Return the edges without the unused part of their arrays."""
+    size = int(edges.size[0])
+    return Edges(edges.source[:size], edges.target[:size], edges.action[:size], edges.duty[:size], edges.size)
+
+
+def _number_nodes(edges: Edges, numbers: int) -> tuple[Array, Edges]:
+    """Return the states that are ends of edges, and the edges between their indices. States are below `numbers`."""
+    has_target = edges.target >= 0
+    is_node = np.zeros(numbers, bool)
+    is_node[edges.source] = is_node[edges.target[has_target]] = True
+    node_of = np.cumsum(is_node, dtype=np.int32) - 1
+    targets = np.where(has_target, node_of[edges.target], OUTSIDE)
+    return np.flatnonzero(is_node), edges._replace(source=node_of[edges.source], target=targets)
+
+
+def _find_components(states: Array, edges: Edges) -> ComponentGraph:
+    """Divide a graph into its components. `states` has the state of each node."""
+    has_target = edges.target >= 0
+    sources, targets = edges.source[has_target], edges.target[has_target]
+    _, component = find_strong_components(len(states), sources, targets)
+    inside = np.zeros(len(has_target), bool)
+    inside[has_target] = component[sources] == component[targets]
+    return ComponentGraph(states, component, edges, inside)
 
 
 def find_strong_components(nodes: int, sources: Array, targets: Array) -> tuple[int, Array]:
@@ -157,33 +218,25 @@ def find_strong_components(nodes: int, sources: Array, targets: Array) -> tuple[
     return count, component
 
 
-def _collect_edges(search: Search, halves: list[StateStore], split: bool, system: SystemConfig) -> Edges:
-    """Return the transitions out of all stored states that have an undelivered message."""
-    edges = new_edges(0)
-    worker = search.workers[0]
-    total = 2 * max(int(half.size[0]) for half in halves)
-    block = max(2, min(BLOCK_SIZE, 1_000_000 // search.max_successors))
-    has_arrivals = search.space.script.arrived.any()
-    for begin in range(0, total, block):
-        batch = new_edges(block * search.max_successors)
-        search.reset_buffers(worker, 1)
-        arguments = (system if isinstance(a, SystemConfig) else a for a in search.kernel_arguments(worker))
-        add_edges(halves[0], halves[1], split, begin, min(begin + block, total), batch, *arguments)
-        size = int(batch.size[0])
-        append(edges, *(column[:size] for column in batch[:-1]))
-        for number in np.unique(batch.source[:size][batch.target[:size] >= 0]) if has_arrivals else ():
-            for packet in search.held_by_scenario(halves[number & 1].row[number >> 1]):  # enabled, and never taken
-                append(edges, *np.array([[number], [-1], [-1], [packet]]))
-        _check_limits(search)
-    size = int(edges.size[0])
-    source, target, action, duty = (column[:size] for column in edges[:-1])
-    return Edges(source, target, action, duty, edges.size)
+class _DutyPairs:
+    """Packs a node or a component, together with one of the obligations in `duties`, into one integer.
 
+    NumPy sorts integers much faster than rows of two.
+    """
 
-def new_edges(capacity: int) -> Edges:
-    """Return an empty edge list of the given capacity."""
-    source, target, action, duty = (np.zeros(capacity, np.int32) for _ in range(4))
-    return Edges(source, target, action, duty, np.zeros(1, np.int64))
+    def __init__(self, duties: Array) -> None:
+        self._lowest = int(duties.min())
+        self._span = int(duties.max()) - self._lowest + 1
+
+    def pack(self, owners: Array, duties: Array) -> Array:
+        """Return one integer for each pair."""
+        pairs: Array = owners.astype(np.int64) * self._span + (duties - self._lowest)
+        return pairs
+
+    def unpack(self, pairs: Array) -> tuple[Array, Array]:
+        """Return the nodes or components, and the obligations."""
+        owners, offsets = np.divmod(pairs, self._span)
+        return owners, offsets + self._lowest
 
 
 def find_fair_components(component: Array, sources: Array, inside: Array, duty: Array, losses: int = 0) -> list[int]:
@@ -197,18 +250,25 @@ def find_fair_components(component: Array, sources: Array, inside: Array, duty: 
     sizes = np.bincount(component)
     has_cycle = np.zeros(len(sizes), bool)
     has_cycle[component[sources[inside]]] = True
-    owed = (duty != 0) & has_cycle[component[sources]]
-    lowest = int(duty.min())
-    span = int(duty.max()) - lowest + 1  # a pair with an obligation is one integer, which sorts much faster
-    enabled = sources[owed].astype(np.int64) * span + (duty[owed] - lowest)
-    node, code = np.divmod(_count_values(enabled)[0], span)
-    pairs, counts = _count_values(component[node].astype(np.int64) * span + code)
-    node, code = np.divmod(enabled[inside[owed]], span)
-    is_neglected = counts == sizes[pairs // span]
-    is_neglected[np.searchsorted(pairs, np.sort(component[node].astype(np.int64) * span + code))] = False
-    chosen, code = np.divmod(pairs[is_neglected], span)
-    neglected = np.bincount(chosen, np.where(code + lowest > 0, 1, losses + 1), len(sizes))
-    fair: list[int] = np.flatnonzero(has_cycle & (neglected <= losses)).tolist()
+    is_owed = (duty != NO_DUTY) & has_cycle[component[sources]]
+    pairs = _DutyPairs(duty)
+
+    # For each component and obligation, count the nodes in which it is enabled.
+    enabled_at_nodes, _ = _count_values(pairs.pack(sources[is_owed], duty[is_owed]))
+    nodes, duties = pairs.unpack(enabled_at_nodes)
+    enabled, node_counts = _count_values(pairs.pack(component[nodes], duties))
+    owners, duties = pairs.unpack(enabled)
+
+    # An obligation is neglected if it is enabled in all nodes of its component, and no edge inside fulfils it.
+    is_neglected = node_counts == sizes[owners]
+    is_taken = is_owed & inside
+    taken = np.sort(pairs.pack(component[sources[is_taken]], duty[is_taken]))  # sorted keys are looked up faster
+    is_neglected[np.searchsorted(enabled, taken)] = False
+
+    is_receipt = duties > 0
+    neglected_receipts = np.bincount(owners[is_neglected & is_receipt], minlength=len(sizes))
+    neglected_others = np.bincount(owners[is_neglected & ~is_receipt], minlength=len(sizes))
+    fair: list[int] = np.flatnonzero(has_cycle & (neglected_receipts <= losses) & (neglected_others == 0)).tolist()
     return fair
 
 
@@ -217,51 +277,52 @@ def _count_values(values: Array) -> tuple[Array, Array]:
     return np.unique(values, return_counts=True)  # with counts NumPy sorts, and does not use its slower hash table
 
 
-def find_fair_cycle(
-    nodes: Array, chosen: Array, sources: Array, inner: Array, targets: Array, inside: Array, edges: Edges
-) -> Lasso:
-    """Return a short fair cycle within the strongly connected component whose nodes the mask `chosen` selects.
+def find_fair_cycle(graph: ComponentGraph, chosen: int) -> Lasso:
+    """Return a short fair cycle within the component `chosen`, which must have one.
 
-    `inner` marks the edges that have a target, and `inside` those within one component. If no shortest cycle through an
-    edge of the first node is fair, the result visits every edge of the component.
+    Most components have a fair one among the shortest cycles through each edge of their first node. Otherwise the
+    result visits every edge of the component, which is long but always fair.
     """
     from networkx import MultiDiGraph
 
-    graph = MultiDiGraph()
-    target_of = np.full(len(sources), -1)
-    target_of[inner] = targets
+    edges, own = graph.edges, MultiDiGraph()
     enabled: dict[int, set[int]] = {}
-    for edge in np.flatnonzero(chosen[sources]).tolist():
-        source, duty = int(sources[edge]), int(edges.duty[edge])
+    for index in np.flatnonzero(graph.component[edges.source] == chosen).tolist():
+        source, duty = int(edges.source[index]), int(edges.duty[index])
         enabled.setdefault(source, set()).add(duty)
-        if inside[edge]:
-            graph.add_edge(source, int(target_of[edge]), action=int(edges.action[edge]), duty=duty)
-    start = min(graph.nodes)
-    best: list[tuple[int, int, int]] | None = None
-    for _, first, key in sorted(graph.out_edges(start, keys=True)):
-        path = [(start, first, key), *_shortest_path(graph, first, start)]
-        if (best is None or len(path) < len(best)) and _is_fair(graph, path, enabled):
-            best = path
-    if best is None:
-        best, here = [], start
-        for edge in sorted(graph.edges(keys=True)):
-            best += [*_shortest_path(graph, here, edge[0]), edge]
-            here = edge[1]
-        best += _shortest_path(graph, here, start)
-    return Lasso(int(nodes[start]), [graph.edges[edge]["action"] for edge in best])
+        if graph.inside[index]:
+            own.add_edge(source, int(edges.target[index]), action=int(edges.action[index]), duty=duty)
+    start = min(own.nodes)
+    cycles = (
+        [(start, second, key), *_shortest_path(own, second, start)]
+        for _, second, key in sorted(own.out_edges(start, keys=True))
+    )
+    fair_cycles = [cycle for cycle in cycles if _is_fair(own, cycle, enabled)]
+    best = min(fair_cycles, key=len) if fair_cycles else _visit_all_edges(own, start)
+    return Lasso(int(graph.states[start]), [own.edges[edge]["action"] for edge in best])
 
 
-def _shortest_path(graph: MultiDiGraph, source: int, target: int) -> list[tuple[int, int, int]]:
+def _visit_all_edges(graph: MultiDiGraph, start: int) -> list[GraphEdge]:
+    """Return a cycle from `start` that takes every edge of a strongly connected graph."""
+    cycle: list[GraphEdge] = []
+    here = start
+    for source, target, key in sorted(graph.edges(keys=True)):
+        cycle += [*_shortest_path(graph, here, source), (source, target, key)]
+        here = target
+    return cycle + _shortest_path(graph, here, start)
+
+
+def _shortest_path(graph: MultiDiGraph, source: int, target: int) -> list[GraphEdge]:
     from networkx import shortest_path
 
-    states = shortest_path(graph, source, target)
-    return [(a, b, min(graph[a][b])) for a, b in pairwise(states)]
+    nodes = shortest_path(graph, source, target)
+    return [(before, after, min(graph[before][after])) for before, after in pairwise(nodes)]
 
 
-def _is_fair(graph: MultiDiGraph, path: list[tuple[int, int, int]], enabled: dict[int, set[int]]) -> bool:
-    """Return whether the cycle `path` fulfils every obligation that is enabled in all of its states."""
-    always = set.intersection(*(enabled[a] for a, _, _ in path)) - {0}
-    return always <= {graph.edges[edge]["duty"] for edge in path}
+def _is_fair(graph: MultiDiGraph, cycle: list[GraphEdge], enabled: dict[int, set[int]]) -> bool:
+    """Return whether a cycle fulfils every obligation that is enabled in all of its nodes."""
+    always = set.intersection(*(enabled[source] for source, _, _ in cycle)) - {NO_DUTY}
+    return always <= {graph.edges[edge]["duty"] for edge in cycle}
 
 
 def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lasso | None:
@@ -270,20 +331,17 @@ def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lass
     if not len(rows):
         return None
     edges = _collect_progress_edges(search, rows)
-    inner = edges.target >= 0
-    sources, targets = edges.source[inner], edges.target[inner]
-    if not len(sources):
+    if np.all(edges.target == OUTSIDE):
         return None
-    count, component = find_strong_components(len(rows), sources, targets)
-    inside = inner & (component[edges.source] == component[edges.target])
-    always_refused = np.full((count, refused.shape[1]), 255, np.uint8)
+    graph = _find_components(numbers, edges)
+    component = graph.component
+    always_refused = np.full((component.max() + 1, refused.shape[1]), 0xFF, np.uint8)
     np.bitwise_and.at(always_refused, component, refused)
-    is_blocked = np.asarray(always_refused.any(axis=1))
-    is_blocked[component[edges.source[~inside]]] = False
-    for chosen in dict.fromkeys(component[is_blocked[component]].tolist()):
-        members = component == chosen
-        if not any(map(search.held_by_scenario, rows[members])):
-            return find_fair_cycle(numbers, members, edges.source, inner, targets, inside, edges)
+    is_livelock = np.asarray(always_refused.any(axis=1))
+    is_livelock[component[edges.source[~graph.inside]]] = False  # a progress step leaves these
+    for chosen in dict.fromkeys(component[is_livelock[component]].tolist()):  # in the order of their first states
+        if not any(map(search.held_by_scenario, rows[component == chosen])):
+            return find_fair_cycle(graph, chosen)
     return None
 
 
@@ -292,39 +350,32 @@ def _check_limits(search: Search) -> None:
         raise Aborted
 
 
-def _find_livelock_candidates(search: Search, halves: list[StateStore]) -> tuple[Array, Array, Array]:
-    """Return the states that refuse a send and have progress steps, none of which changes a causal past.
-
-    The arrays hold their numbers in ascending order, their state vectors, and their refused sends as packed bits.
-    """
-    space, n, blocks = search.space, search.space.processes, []
+def _find_livelock_candidates(search: Search, halves: list[StateStore]) -> LivelockCandidates:
+    blocks = []
     for half, stored in enumerate(halves):
         for begin in range(0, int(stored.size[0]), search.block):
             _check_limits(search)
             rows = stored.row[begin : min(begin + search.block, int(stored.size[0]))]
             refused = search.refused_sends(rows)
-            indices = np.flatnonzero(refused.any(axis=1))
-            source, _, after = search.progress_steps(rows[indices])
-            source = indices[source]
-            leaves = (space.locals.past[rows[source, :n]] != space.locals.past[after[:, :n]]).any(axis=1)
-            indices = np.setdiff1d(source, source[leaves])
-            blocks.append((2 * (begin + indices) + half, rows[indices], np.packbits(refused[indices], axis=1)))
+            refusing = np.flatnonzero(refused.any(axis=1))
+            steps = search.progress_steps(rows[refusing])
+            sources = refusing[steps.source]
+            pasts, n = search.space.locals.past, search.space.processes
+            changes_past = (pasts[rows[sources, :n]] != pasts[steps.after[:, :n]]).any(axis=1)
+            kept = np.setdiff1d(sources, sources[changes_past])
+            blocks.append(LivelockCandidates(2 * (begin + kept) + half, rows[kept], np.packbits(refused[kept], axis=1)))
     numbers, rows, refused = map(np.concatenate, zip(*blocks, strict=True))
     order = np.argsort(numbers)
-    return numbers[order], rows[order], refused[order]
+    return LivelockCandidates(numbers[order], rows[order], refused[order])
 
 
 def _collect_progress_edges(search: Search, rows: Array) -> Edges:
-    """Return the progress steps between the candidate states, by index; target -1 is any other state."""
-    index_of = {row.tobytes(): index for index, row in enumerate(rows)}
-    system, blocks = search.space.system, []
+    """Return the progress steps of the states `rows`, whose indices are the nodes. Any other state is OUTSIDE."""
+    node_of = {row.tobytes(): node for node, row in enumerate(rows)}
+    edges = new_edges(0)
     for begin in range(0, len(rows), search.block):
         _check_limits(search)
-        source, action, after = search.progress_steps(rows[begin : begin + search.block])
-        target = np.array([index_of.get(row.tobytes(), -1) for row in after], np.int64)
-        blocks.append((begin + source, target, action))
-    source, target, action = map(np.concatenate, zip(*blocks, strict=True))
-    place = action // MAX_ALTERNATIVES - system.processes * system.width
-    packet = (place - 3 * system.processes - 1) // 3
-    duty = np.where(packet < 0, -1 - place, rows[source, system.head + np.maximum(packet, 0)])
-    return Edges(source, target, action, duty, np.array([len(source)]))
+        steps = search.progress_steps(rows[begin : begin + search.block])
+        targets = np.array([node_of.get(row.tobytes(), OUTSIDE) for row in steps.after], np.int32)
+        append(edges, begin + steps.source, targets, steps.action, steps.duty)
+    return _trim(edges)

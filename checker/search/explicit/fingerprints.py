@@ -6,7 +6,7 @@ The breadth-first search splits each level into two *halves* by the top bit of t
 global state as integers. Its *orbit* is the set of states that differ from it only by a permutation of processes.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
@@ -14,27 +14,29 @@ from typing import NamedTuple
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Bools, Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
-from .tables import MAX_LOAD, Array, new_hash_index
+from .state_vectors import Successors
+from .tables import (
+    MAX_LOAD,
+    new_hash_index,
+)
 
 
 class FingerprintSet(NamedTuple):
     """A set of fingerprints (never 0), by open addressing."""
 
-    names: Array
-    size: Array
+    names: Words  # the slots; 0 marks a free one
+    size: Int64s
 
 
 class NewStates(NamedTuple):
-    """Newly discovered state vectors, each preceded by the size of its orbit under process symmetry.
+    """Newly discovered state vectors, each preceded by the size of its orbit under process symmetry."""
 
-    `origin` holds the parent and the action. `returns[0]` is set if a step led to the current or an earlier level.
-    """
-
-    row: Array
-    origin: Array
-    size: Array
-    returns: Array
+    row: Int32s  # (1 + length of a state vector)
+    origin: Int32s  # (2): the parent and the action
+    size: Int64s
+    returns: Bools  # (1): set if a step led to the current or an earlier level
 
 
 def new_fingerprint_set(capacity: int) -> FingerprintSet:
@@ -80,7 +82,7 @@ def count_pairs(count: int) -> int:
 
 
 @kernel
-def probe_fingerprint(slots, fingerprint):
+def probe_fingerprint(slots: Words, fingerprint: Word) -> Word:
     """Return the slot that holds a fingerprint, or the free slot where it belongs."""
     mask = np.uint64(len(slots) - 1)
     slot = fingerprint & mask
@@ -90,7 +92,7 @@ def probe_fingerprint(slots, fingerprint):
 
 
 @kernel
-def rehash_fingerprints(slots, old):
+def rehash_fingerprints(slots: Words, old: Words) -> None:
     """Insert all fingerprints of the array `old`."""
     for index in range(len(old)):
         if old[index] != np.uint64(0):
@@ -98,7 +100,15 @@ def rehash_fingerprints(slots, old):
 
 
 @kernel
-def insert_new_states(earlier, seen, half, successors, orbits, offsets, fresh):
+def insert_new_states(
+    earlier: FingerprintSet,
+    seen: FingerprintSet,
+    half: int,
+    successors: Successors,
+    orbits: Int64s,
+    offsets: Int64s,
+    fresh: NewStates,
+) -> None:
     """Add to `fresh` the successors whose fingerprints have the top bit `half` and are neither in `earlier` nor in
     `seen`, the set of the level being filled. Their parents are numbered within a block: entry i of half h is entry
     `offsets[h]` + i of that half of the level."""

@@ -23,7 +23,8 @@ from precede.checker.support.errors import EnvironmentProblem
 from . import fingerprints
 from .blocks import BlockSearch, list_waiting
 from .fingerprints import count_pairs, insert_new_states, merge_sets, new_fingerprint_set, reserve_set
-from .search import ThreadBuffers, ViolationSite, pad_states
+from .search import ViolationSite, pad_states
+from .successors import ThreadBuffers
 from .symmetry_hashes import fingerprint_states
 from .tables import Array
 

@@ -6,6 +6,8 @@ Such a later state may never meet the packet in a run, so a failure of the model
 the receipt unstable, and the next round of the search finds out.
 """
 
+# mypy: disable-error-code="no-any-return"
+
 from __future__ import annotations
 
 from collections import defaultdict
@@ -18,16 +20,20 @@ from precede.checker.core.identity import freeze
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.programs import ProgramError
 from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.native.arrays import Int64s
 from precede.checker.support.native.kernels import kernel
-from .enabled_actions import MissingSteps
+from .enabled_actions import UNKNOWN_STEP, MissingSteps
 from .reduced_successors import ABSORBED, TAKEN, UNSTABLE, ReductionRules, StepUses
 from .state_space import StateSpace
 from .tables import CRASHED_ID, Array, IntMap, find_slot, pair_key
 
-NOT_COMPUTED = -9
+NOT_COMPUTED = UNKNOWN_STEP
 NOT_IDLE = -1
+"""In place of a reply: the receipt is not idle."""
+REPLY_BITS = 32
+REPLY_MASK = (1 << REPLY_BITS) - 1
 Receipts = dict[int, set[int]]
-"""For each local state, a set of idle receipts, each as (packet << 32) + reply; the reply 0 means none."""
+"""For each local state, a set of idle receipts, each as (packet << REPLY_BITS) + reply; the reply 0 means none."""
 
 
 class AbsorbingSearch(Protocol):
@@ -60,7 +66,7 @@ def _look_up(table: IntMap, first: Array, second: Array) -> Array:
 
 
 @kernel
-def look_up_pairs(first, second, table, values):  # type: ignore[no-untyped-def]
+def look_up_pairs(first: Int64s, second: Int64s, table: IntMap, values: Int64s) -> None:
     """Write into `values` what the map `table` has for each pair of numbers."""
     for index in range(len(values)):
         place = find_slot(table.keys, pair_key(first[index], second[index]))
@@ -83,10 +89,13 @@ def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
     for before, after in zip(uses.local[taken].tolist(), space.steps.next[taken].tolist(), strict=True):
         later[before].add(after)
         earlier[after].add(before)
-    receipts = (uses.packet[absorbed].astype(np.int64) << 32) + _find_replies(search, uses.local[absorbed], absorbed)
+    receipts = (uses.packet[absorbed].astype(np.int64) << REPLY_BITS) + _find_replies(
+        search, uses.local[absorbed], absorbed
+    )
     stable = _group(uses.local[absorbed], receipts)
     tested = defaultdict(set, {local: set(own) for local, own in stable.items()})
     unstable: Receipts = defaultdict(set)
+    # Forwards: test each receipt in the states that follow one in which it is idle.
     while stable and not search.watch.is_interrupted():
         wanted: Receipts = defaultdict(set)
         for before, own in stable.items():
@@ -94,11 +103,12 @@ def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
                 wanted[after] |= own - tested[after]
                 tested[after] |= own
         locals_, receipts = _flatten(wanted)
-        is_idle = _compute_replies(search, locals_, receipts >> 32) == receipts & 0xFFFFFFFF
+        is_idle = _compute_replies(search, locals_, receipts >> REPLY_BITS) == receipts & REPLY_MASK
         is_idle |= space.locals.model[locals_] == CRASHED_ID  # no reply is absorbed while a crash can follow
         stable = _group(locals_[is_idle], receipts[is_idle])
         for local, own in _group(locals_[~is_idle], receipts[~is_idle]).items():
             unstable[local] |= own
+    # Backwards: a receipt that is not idle in some state is unstable in all tested states that lead there.
     pending = list(unstable)
     while pending:
         after = pending.pop()
@@ -107,9 +117,9 @@ def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
                 unstable[before] |= new
                 pending.append(before)
     locals_, receipts = _flatten(unstable)
-    steps = find_receipts(space, locals_, receipts >> 32)
+    steps = find_receipts(space, locals_, receipts >> REPLY_BITS)
     search.reserve_uses()
-    is_assumed = (steps >= 0) & (_find_replies(search, locals_, steps) == receipts & 0xFFFFFFFF)
+    is_assumed = (steps >= 0) & (_find_replies(search, locals_, steps) == receipts & REPLY_MASK)
     uses.how[steps[is_assumed]] |= UNSTABLE
     return bool(np.any(uses.how[absorbed] & UNSTABLE))
 
@@ -144,10 +154,8 @@ def _compute_replies(search: AbsorbingSearch, locals_: Array, packets: Array) ->
     new = np.flatnonzero((find_receipts(space, locals_, packets) == NOT_COMPUTED) & (models != CRASHED_ID))
     copies = space.packets.copy[packets[new]]
     is_safe = _look_up(space.receive_cache, models[new], copies) != NOT_COMPUTED
-    calls, executed = (
-        list(zip(models[new][~is_safe].tolist(), copies[~is_safe].tolist(), strict=True)),
-        _list_marks(space),
-    )
+    calls = list(zip(models[new][~is_safe].tolist(), copies[~is_safe].tolist(), strict=True))
+    executed = _list_marks(space)
     is_harmless = {
         call: not search.watch.is_interrupted() and _is_harmless(space, *call, executed) for call in sorted(set(calls))
     }

@@ -4,6 +4,8 @@ A reduced search in which this process absorbs nothing has a path for each such 
 processes are hidden by the subset construction.
 """
 
+# mypy: disable-error-code="no-any-return"
+
 from __future__ import annotations
 
 from functools import cache
@@ -15,6 +17,7 @@ from precede.checker.programs.conformance import Continuations
 from precede.checker.programs.model import as_program
 from precede.checker.programs.nodes import Input, Node
 from precede.checker.programs.reply_cache import MAX_IDLE_INPUTS, node_of
+from precede.checker.support.native.arrays import Bytes, Int64s
 from precede.checker.support.native.kernels import kernel
 from .reduced_search import ReducedSearch
 from .reduced_successors import ALL_EDGES
@@ -33,11 +36,11 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
     search.run()
     if not search.complete:
         raise Aborted
-    source, target, step = (column[: int(search.edges.size[0])] for column in search.edges[:-1])
+    source, unsorted_target, step = (column[: int(search.edges.size[0])] for column in search.edges[:-1])
     is_own = (step >= 0) & (space.pasts.owner[space.locals.past[search.uses.local[step]]] == process)
     order = np.argsort(source, kind="stable")
     first = np.searchsorted(source[order], np.arange(search.states + 1))
-    target, own_step = target[order].astype(np.int64), np.where(is_own, step, -1)[order].astype(np.int64)
+    target, own_step = unsorted_target[order].astype(np.int64), np.where(is_own, step, -1)[order].astype(np.int64)
     is_seen, queue, exits = np.zeros(search.states, np.uint8), np.zeros(search.states, np.int64), np.zeros_like(target)
     known: dict[bytes, Continuations] = {}
 
@@ -76,7 +79,9 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
 
 
 @kernel
-def list_exits(states, first, target, own_step, is_seen, queue, exits):  # type: ignore[no-untyped-def]
+def list_exits(
+    states: Int64s, first: Int64s, target: Int64s, own_step: Int64s, is_seen: Bytes, queue: Int64s, exits: Int64s
+) -> int:
     """Write into `exits` the edges with an own step that other edges lead to from `states`; return their number.
 
     The edges of state s are `first[s]` to `first[s + 1] - 1`. `is_seen` is zero before and after.

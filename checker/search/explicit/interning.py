@@ -5,21 +5,29 @@ entry numbers plus 1. A *held* message is received but not yet delivered. A *joi
 each process. A *copy* is the model's own packet, and a *signal* a packet without an application message.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import inlined, kernel
-from .causal_pasts import is_delivered
-from .tables import fold, mix
+from .causal_pasts import is_delivered, slot_of
+from .tables import (
+    UNKNOWN,
+    HeldLists,
+    JointStates,
+    SpaceTables,
+    fold,
+    mix,
+)
 
 NEGATIVE_INDICES = False
 
 
 @kernel
-def intern_held(held, event, rest):
+def intern_held(held: HeldLists, event: int, rest: int) -> int:
     """Return the number of the linked list with `event` in front of the list `rest`."""
     hash = mix(mix(np.uint64(6), event), rest)
     mask = np.uint64(len(held.table) - 1)
@@ -39,8 +47,13 @@ def intern_held(held, event, rest):
 
 
 @kernel
-def update_held(held, pasts, sends, slots_per_process, items, past, added):
-    """Return the list `items` plus `added` (0: none), without the messages delivered in `past`; descending."""
+def update_held(space: SpaceTables, items: int, past: int, added: int) -> int:
+    """Return the list `items` plus `added` (0: none), without the messages delivered in `past`.
+
+    Equal sets must give equal lists, so the list is built in descending order: each pass puts the smallest event that
+    is still missing in front. The lists are too short for a better way of sorting.
+    """
+    held, pasts, sends, slots_per_process = space.held, space.pasts, space.sends, space.rules.per_process
     result = 0
     last = 0
     while True:
@@ -62,14 +75,15 @@ def update_held(held, pasts, sends, slots_per_process, items, past, added):
 
 
 @inlined
-def hash_local(past_hash, model, held, earlier):
+def hash_local(past_hash: Word, model: int, held: int, earlier: int) -> Word:
     """Return the hash of a local state. It does not need the number of the past, and so can be predicted."""
     return mix(fold(fold(past_hash, model), held), earlier)
 
 
 @inlined
-def intern_local(locals, pasts, sends, model, past, held, earlier):
+def intern_local(space: SpaceTables, model: int, past: int, held: int, earlier: int) -> int:
     """Return the number of the local state with this model state, past, held list and send count at restart."""
+    locals, pasts, sends = space.locals, space.pasts, space.sends
     hash = hash_local(pasts.hash[past], model, held, earlier)
     mask = np.uint64(len(locals.table) - 1)
     slot = hash & mask
@@ -90,9 +104,7 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
     locals.held[new] = held
     locals.earlier[new] = earlier
     locals.sent[new] = sends.number[pasts.newest[past, pasts.owner[past]]]
-    locals.sends[new] = -1
-    locals.internal[new] = -1
-    locals.fault[new] = -1
+    locals.sends[new] = locals.internal[new] = locals.fault[new] = UNKNOWN
     locals.flags[new] = 0
     locals.reached[new] = 0
     locals.hash[new] = hash
@@ -102,17 +114,18 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
 
 
 @inlined
-def hash_packet(event, copy, batch):
+def hash_packet(event: int, copy: int, batch: int) -> Word:
     """Return the hash of a packet."""
     return mix(fold(fold(np.uint64(4), batch), event), copy)
 
 
 @kernel
-def intern_packet(packets, sends, slots_per_process, processes, event, copy, sender, to, carried, batch):
+def intern_packet(space: SpaceTables, event: int, copy: int, sender: int, to: int, carried: Int32s, batch: int) -> int:
     """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`.
 
     `batch` lists the further messages in it. It is stored in `carried`, unless that array is empty.
     """
+    packets = space.packets
     hash = hash_packet(event, copy, batch)
     mask = np.uint64(len(packets.table) - 1)
     slot = hash & mask
@@ -127,8 +140,8 @@ def intern_packet(packets, sends, slots_per_process, processes, event, copy, sen
     packets.event[new] = event
     packets.copy[new] = copy
     packets.to[new] = to
-    packets.slot[new] = sends.sender[event] * slots_per_process + sends.number[event] - 1 if event > 0 else -1
-    packets.channel[new] = sender * processes + to
+    packets.slot[new] = slot_of(space.sends, space.rules.per_process, event) if event > 0 else -1
+    packets.channel[new] = sender * space.system.processes + to
     packets.flags[new] = 0
     packets.reached[new] = 0
     packets.hash[new] = hash
@@ -138,11 +151,18 @@ def intern_packet(packets, sends, slots_per_process, processes, event, copy, sen
 
 
 @kernel
-def find_joint(joints, row, processes):
-    """Return the number of the joint state at the start of the state vector `row`, or -1 if it is new."""
+def hash_joint(row: Int32s, processes: int) -> Word:
+    """Return the hash of the joint state at the start of a state vector."""
     hash = np.uint64(7)
     for process in range(processes):
         hash = mix(hash, row[process])
+    return hash
+
+
+@kernel
+def find_joint(joints: JointStates, row: Int32s, processes: int) -> int:
+    """Return the number of the joint state at the start of the state vector `row`, or -1 if it is new."""
+    hash = hash_joint(row, processes)
     mask = np.uint64(len(joints.table) - 1)
     slot = hash & mask
     while joints.table[slot] != 0:
@@ -157,14 +177,12 @@ def find_joint(joints, row, processes):
 
 
 @kernel
-def intern_joint(joints, row, processes):
+def intern_joint(joints: JointStates, row: Int32s, processes: int) -> int:
     """Return the number of the joint state at the start of `row`, adding it if it is new."""
     old = find_joint(joints, row, processes)
     if old >= 0:
         return old
-    hash = np.uint64(7)
-    for process in range(processes):
-        hash = mix(hash, row[process])
+    hash = hash_joint(row, processes)
     mask = np.uint64(len(joints.table) - 1)
     slot = hash & mask
     while joints.table[slot] != 0:
@@ -172,7 +190,7 @@ def intern_joint(joints, row, processes):
     new = joints.size[0]
     for process in range(processes):
         joints.locals[new, process] = row[process]
-    joints.first[new] = -1
+    joints.first[new] = UNKNOWN
     joints.hash[new] = hash
     joints.table[slot] = new + 1
     joints.size[0] = new + 1

@@ -6,29 +6,41 @@ known message to d (`cover`). These are bit masks (see `tables`); `strange` flag
 NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from precede.checker.core.incarnations import NAME_ONLY
 from precede.checker.support.native.kernels import inlined, kernel
-from .causal_pasts import is_deliverable, past_of_deliveries
+from .causal_pasts import is_addressed, is_deliverable, past_of_deliveries
 from .message_lookup import matches_id
-from .tables import DELIVERY_COUNT, FIRST_DELIVERY, MORE
+from .tables import (
+    DELIVERY_COUNT,
+    FIRST_DELIVERY,
+    MORE,
+    FactMasks,
+    Sends,
+    SpaceTables,
+)
+
+if TYPE_CHECKING:
+    from .local_steps import ModelTables
 
 NEGATIVE_INDICES = False
 
-CAUSAL_ORDER = 1
-NEEDLESS_DELAY = 2
-DEADLOCK = 4
-STATE_MISSING = 8
-STATE_REDUNDANT = 16
-PACKET_MISSING = 32
-PACKET_REDUNDANT = 64
-INTEGRITY = 128
-FIRST_USER_BIT = 256
+CAUSAL_ORDER = 1 << 0  # a message is delivered before one that must precede it
+NEEDLESS_DELAY = 1 << 1  # a message is held back although it could be delivered
+DEADLOCK = 1 << 2  # nothing more must happen, and a message is undelivered
+STATE_MISSING = 1 << 3  # Minimality: a model state lacks a required fact
+STATE_REDUNDANT = 1 << 4  # Minimality: it asserts a fact that is not required
+PACKET_MISSING = 1 << 5  # the same two for a packet
+PACKET_REDUNDANT = 1 << 6
+INTEGRITY = 1 << 7  # a message is delivered twice, or at a process to which it is not addressed
+FIRST_USER_BIT = 1 << 8
 """The first bit for a user's own properties."""
 FAILURE = 1 << 31
 """The bit that a search records when it takes a step in which the model or a property has raised an exception."""
@@ -42,8 +54,9 @@ FACTS_FAILED = 2
 
 
 @inlined
-def check_state_facts(pasts, sends, facts, local, locals):
+def check_state_facts(space: SpaceTables, facts: FactMasks, local: int) -> int:
     """Return the Minimality bits of a local state: its asserted facts against those that its past requires."""
+    pasts, sends, locals = space.pasts, space.sends, space.locals
     past = locals.past[local]
     model = locals.model[local]
     if facts.strange[model] == FACTS_FAILED:
@@ -62,18 +75,18 @@ def check_state_facts(pasts, sends, facts, local, locals):
 
 
 @kernel
-def check_packet_facts(pasts, sends, dest_bits, facts, packet, packets):
+def check_packet_facts(space: SpaceTables, facts: FactMasks, packet: int) -> int:
     """Return the Minimality bits of a packet. Facts about its message's other destinations are not required."""
+    pasts, sends, packets = space.pasts, space.sends, space.packets
     event = packets.event[packet]
     past = sends.past[event]
     copy = packets.copy[packet]
     if facts.strange[copy] == FACTS_FAILED:
         return FAILED
-    bits = dest_bits[sends.dests[event]]
     missing = False
     redundant = facts.strange[copy] != 0
     for destination in range(pasts.newest.shape[1]):
-        addressed = (bits >> np.uint64(destination)) & np.uint64(1) != np.uint64(0)
+        addressed = is_addressed(space.rules, sends, event, destination)
         there = past_of_deliveries(pasts, sends, past, destination)
         for word in range(pasts.own.shape[1]):
             settled = pasts.cover[past, destination, word] | pasts.own[there, word]
@@ -87,28 +100,31 @@ def check_packet_facts(pasts, sends, dest_bits, facts, packet, packets):
 
 
 @inlined
-def delays_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
+def may_deliver(sends: Sends, model: ModelTables, answer: int, event: int) -> bool:
+    """Return whether the alternative `answer` (-1: none), or a later one of its call, delivers the send `event`."""
+    answers, messages = model.answers, model.messages
+    while answer >= 0:
+        first = answers.rows[answer, FIRST_DELIVERY]
+        for place in range(first, first + answers.rows[answer, DELIVERY_COUNT]):
+            message = model.delivered.items[place]
+            if matches_id(sends, event, messages, message) and (
+                messages.tag[message] == NAME_ONLY or messages.dests[message] == sends.dests[event]
+            ):
+                return True
+        answer = answer + 1 if answers.rows[answer, MORE] != 0 else -1
+    return False
+
+
+@inlined
+def delays_needlessly(space: SpaceTables, model: ModelTables, local: int, answer: int) -> bool:
     """Return whether the process holds a deliverable message that none of its internal steps delivers.
 
     `answer` is the first alternative of the internal steps, or -1.
     """
-    past = locals.past[local]
-    item = locals.held[local]
+    past, item = space.locals.past[local], space.locals.held[local]
     while item > 0:
-        event = held.event[item]
-        if is_deliverable(pasts, sends, past, event):
-            ready = False
-            alternative = answer
-            while alternative >= 0:
-                first = answers.rows[alternative, FIRST_DELIVERY]
-                for place in range(first, first + answers.rows[alternative, DELIVERY_COUNT]):
-                    message = delivered.items[place]
-                    if matches_id(sends, event, messages, message) and (
-                        messages.tag[message] == NAME_ONLY or messages.dests[message] == sends.dests[event]
-                    ):
-                        ready = True
-                alternative = alternative + 1 if answers.rows[alternative, MORE] != 0 else -1
-            if not ready:
-                return True
-        item = held.rest[item]
+        event = space.held.event[item]
+        if is_deliverable(space.pasts, space.sends, past, event) and not may_deliver(space.sends, model, answer, event):
+            return True
+        item = space.held.rest[item]
     return False

@@ -4,25 +4,24 @@ The model knows nothing of causality. It says, for example, "on this packet I go
 adds the process's causal past: it sets the bit CAUSAL_ORDER in `flags` if a message that must precede m is undelivered,
 extends the past by the delivery, and stores the new local state and the transmitted packets.
 
-The arguments are tables (see `tables`). The model's side: `answers` has one entry for each *alternative* (possible
-reaction), which points into `delivered` for its `messages` and into `copied` for its packets (`copies`). The engine's
-side: `steps`, `locals`, `packets`, `pasts`, `sends`, and `held`, the messages received but not delivered. A *signal* is
-a packet without an application message. `protocol` has the side tables of `protocol_tables`.
+The kernels read the model's side from `ModelTables`, and write into `SpaceTables`. An *alternative* (`answer`) is one
+possible reaction of the model. A *signal* is a packet without an application message, and a *held* message is received
+but not delivered. `protocol_tables` explains *stored* and *carried* messages, which few models need.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
-import numpy as np
-
+from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import (
     has_happened,
     intern_past,
     intern_send,
+    is_addressed,
     is_deliverable,
     is_delivered,
     past_after_delivery,
@@ -44,6 +43,7 @@ from .protocol_tables import (
     ATOMIC,
     OPTIONAL,
     RAISES,
+    ProtocolTables,
     find_stored,
     intern_events,
     prepend_packets,
@@ -53,18 +53,29 @@ from .protocol_tables import (
     tail_of,
 )
 from .step_prefetching import prefetch_entries
-from .tables import COPY_COUNT, CRASHED_ID, DELIVERY_COUNT, DEPENDS, FIRST_COPY, FIRST_DELIVERY, MORE, STATE, Array
+from .tables import (
+    COPY_COUNT,
+    CRASHED_ID,
+    DELIVERY_COUNT,
+    DEPENDS,
+    FIRST_COPY,
+    FIRST_DELIVERY,
+    MORE,
+    NONE,
+    STATE,
+    CallResults,
+    FactMasks,
+    Messages,
+    Pool,
+    SpaceTables,
+    StepRules,
+)
 
 NEGATIVE_INDICES = False
 
 WAITS = -1
 WAITS_NEEDLESSLY = -2
 """Stored in place of a step number when the model makes a packet wait."""
-
-UNKNOWN = -1
-REQUESTED = -2
-NONE = -3
-"""Values of `LocalStates.sends`, `internal` and `fault` that are not step numbers."""
 
 IN_ORDER = -2
 """In the column DEPENDS: the order is causal, and the step's deliveries are added to the process's timeline."""
@@ -75,6 +86,7 @@ SIMULTANEOUS = 1
 SENDING = 0
 RECEIVING = 1
 INTERNAL = 2
+"""The kinds of local steps."""
 
 UNKNOWN_MESSAGE = 1
 UNKNOWN_EVENT = 2
@@ -83,205 +95,277 @@ NOT_ADDRESSED = 4
 """Codes of `StepRules.error`."""
 
 
-class StepRules(NamedTuple):
-    """The settings needed to build a local step."""
-
-    dest_bits: Array  # each destination set as a bit mask
-    per_process: int  # the most messages of one sender
-    judge_facts: bool  # whether to check Minimality
-    has_internal: bool
-    takes_own: bool  # a sender receives its own copy within the send
-    error: Array  # the code and the process of a model error; code 0 for none
-
-
 class Copies(NamedTuple):
     """The packets that the model transmits: sender, receiver and message (-1 for a signal)."""
 
-    sender: Array
-    to: Array
-    message: Array
-    size: Array
+    sender: Int32s
+    to: Int32s
+    message: Int32s
+    size: Int64s
 
 
-@kernel
-def is_addressed(rules, sends, event, process):
-    """Return whether the message of `event` is addressed to this process."""
-    return (rules.dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0)
+class ModelTables(NamedTuple):
+    """The results of the model's calls, as one argument for kernels. `call_results` fills them."""
+
+    answers: CallResults  # one row for each alternative
+    delivered: Pool  # the messages that alternatives deliver
+    copied: Pool  # the copies that alternatives transmit
+    messages: Messages
+    copies: Copies
+    state_facts: FactMasks  # for each model state
+    packet_facts: FactMasks  # for each copy
+    protocol: ProtocolTables
 
 
 class StepBatch(NamedTuple):
     """A batch of local steps to build, one entry for each call of the model."""
 
-    local: Array  # the local state before the step
-    hand: Array  # the send event of the received message, or 0
-    kind: Array  # SENDING, RECEIVING or INTERNAL
-    dests: Array  # the destination set of a send
-    answer: Array  # the call's first alternative in `CallResults`, or -1
-    past_slot: Array  # scratch of `step_prefetching`: where the step's new past is predicted to be in the hash index
-    local_slot: Array  # the same for its new local state
-    result: Array  # output: the first step built, WAITS or WAITS_NEEDLESSLY
-
-
-@kernel
-def resolve_batch(copy, pasts, sends, held, items, past, current, stored, incoming, messages, rules, protocol):
-    """Return the list of the send events in a copy's control information. Unknown messages are mere names."""
-    count = 0
-    for place in range(protocol.first_named[copy], protocol.first_named[copy + 1]):
-        message = protocol.named[place]
-        event = find_event(pasts, sends, held, items, past, current, messages, message, rules, np.bool_(False))
-        if event <= 0:
-            event = find_stored(sends, held, stored, incoming, messages, message, rules.dest_bits, pasts.owner[past])
-        protocol.events[count] = event
-        count += 1
-    return intern_events(held, protocol.events, count)
+    local: Int64s  # the local state before the step
+    event: Int64s  # the send event of the received message, or 0
+    kind: Int64s  # SENDING, RECEIVING or INTERNAL
+    dests: Int64s  # the destination set of a send
+    answer: Int64s  # the call's first alternative in `CallResults`, or -1
+    past_slot: Int64s  # scratch of `step_prefetching`: where the step's new past is predicted to be in the hash index
+    local_slot: Int64s  # the same for its new local state
+    result: Int64s  # output: the first step built, WAITS or WAITS_NEEDLESSLY
 
 
 @inlined
-def build_step(
-    local, current, incoming, kind, answer, pasts, sends, timelines, held, locals, packets, answers, delivered,
-    messages, copied, copies, steps, local_packets, rules, state_facts, packet_facts, protocol,
-):  # fmt: skip
-    """Build the step from `local` for the alternative `answer` of a model call; return whether another follows.
+def report_error(rules: StepRules, code: int, process: int) -> None:
+    """Record that the model has broken its contract at a process. Python raises the error after the kernel."""
+    rules.error[0] = code
+    rules.error[1] = process
 
-    `current` is the send event of the message sent or received, or 0; `incoming` lists the other messages in the
-    received packet. The function extends the causal past by the step's event, checks and applies each delivery, interns
-    the packets, updates the held messages, then interns the new local state.
-    """
-    per_process = rules.per_process
-    past = locals.past[local]
-    owner = pasts.owner[past]
-    depends = answers.rows[answer, DEPENDS]
-    marks = protocol.kinds[answer] if answer < len(protocol.kinds) else 0
-    flags = marks & OPTIONAL
-    if depends > 0 and not has_happened(depends, timelines.length[pasts.timeline[past]]):
-        rules.error[0] = UNKNOWN_EVENT
-        rules.error[1] = owner
-        depends = 0
-    if kind == SENDING:
-        past = past_after_send(pasts, sends, timelines, rules.dest_bits, per_process, past, current)
-    elif kind == INTERNAL and depends >= 0:
-        past = past_after_internal(pasts, timelines, sends, per_process, past, depends)
-    items = locals.held[local]
-    stored = stored_of(held, items) if protocol.forwards else 0
-    first = answers.rows[answer, FIRST_DELIVERY]
+
+@inlined
+def report_unknown_message(rules: StepRules, result: int, process: int) -> None:
+    """Record that a process uses a message for which `find_event` had this result, which is no event."""
+    report_error(rules, UNKNOWN_MESSAGE if result == 0 else OTHER_DESTINATIONS, process)
+
+
+@inlined
+def kind_bits(protocol: ProtocolTables, answer: int) -> int:
+    """Return the bits of an alternative in `protocol.kinds`."""
+    return protocol.kinds[answer] if answer < len(protocol.kinds) else 0
+
+
+@kernel
+def find_stored_by(space: SpaceTables, model: ModelTables, message: int, local: int, incoming: int) -> int:
+    """Return the send that `message` means among those that `local` has stored or the list `incoming` has; else 0."""
+    stored, owner = stored_of(space.held, space.locals.held[local]), space.pasts.owner[space.locals.past[local]]
+    return find_stored(space, model.messages, message, stored, incoming, owner)
+
+
+@kernel
+def resolve_batch(
+    space: SpaceTables, model: ModelTables, copy: int, local: int, past: int, current: int, incoming: int
+) -> int:
+    """Return the list of the send events in a copy's control information. Unknown messages are mere names."""
+    protocol, count = model.protocol, 0
+    for place in range(protocol.first_named[copy], protocol.first_named[copy + 1]):
+        message = protocol.named[place]
+        event = find_event(space, model.messages, message, past, space.locals.held[local], current, False)
+        protocol.events[count] = event if event > 0 else find_stored_by(space, model, message, local, incoming)
+        count += 1
+    return intern_events(space.held, protocol.events, count)
+
+
+@inlined
+def delivery_dependency(depends: int, kind: int, is_simultaneous: bool) -> int:
+    """Return what a timeline records of a delivery in a step that `depends` on an event; -1 if it records nothing."""
+    if depends == IN_ORDER:
+        return SIMULTANEOUS if is_simultaneous else 0
+    return -1 if kind == SENDING else depends  # the dependency of a sending step belongs to its send
+
+
+@inlined
+def apply_deliveries(
+    space: SpaceTables,
+    model: ModelTables,
+    local: int,
+    past: int,
+    current: int,
+    incoming: int,
+    kind: int,
+    answer: int,
+    depends: int,
+) -> tuple[int, int]:
+    """Check the deliveries of a step, and add them to `past`. Return the new past and the violated properties."""
+    pasts, sends, rules, protocol = space.pasts, space.sends, space.rules, model.protocol
+    owner, flags = pasts.owner[past], 0
+    is_atomic = kind_bits(protocol, answer) & ATOMIC != 0
     unchecked = 0  # the deliveries of an atomic step are checked when all are made
-    for place in range(first, first + answers.rows[answer, DELIVERY_COUNT]):
-        message = delivered.items[place]
-        event = find_event(pasts, sends, held, items, past, current, messages, message, rules, kind != SENDING)
+    first = model.answers.rows[answer, FIRST_DELIVERY]
+    for place in range(first, first + model.answers.rows[answer, DELIVERY_COUNT]):
+        message = model.delivered.items[place]
+        event = find_event(space, model.messages, message, past, space.locals.held[local], current, kind != SENDING)
         if event <= 0 and protocol.forwards:
-            event = find_stored(sends, held, stored, incoming, messages, message, rules.dest_bits, owner) or event
+            event = find_stored_by(space, model, message, local, incoming) or event
             protocol.delivers_stored[0] = 1
         if event <= 0:
-            rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
-            rules.error[1] = owner
+            report_unknown_message(rules, event, owner)
             continue
-        is_stray = (rules.dest_bits[sends.dests[event]] >> np.uint64(owner)) & np.uint64(1) == np.uint64(0)
-        if is_stray and sends.number[event] > locals.earlier[local]:
-            rules.error[0] = NOT_ADDRESSED
-            rules.error[1] = owner
-        if is_stray or is_delivered(pasts, sends, per_process, past, event):
+        is_stray = not is_addressed(rules, sends, event, owner)
+        if is_stray and sends.number[event] > space.locals.earlier[local]:  # else a restart may have confused it
+            report_error(rules, NOT_ADDRESSED, owner)
+        if is_stray or is_delivered(pasts, sends, rules.per_process, past, event):
             flags |= INTEGRITY
-        elif marks & ATOMIC:
+        elif is_atomic:
             protocol.events[unchecked] = event
             unchecked += 1
         elif not is_deliverable(pasts, sends, past, event):
             flags |= CAUSAL_ORDER
-        own = 0 if depends == IN_ORDER else -1 if kind == SENDING else depends
-        if depends == IN_ORDER and marks & ATOMIC and place > first:
-            own = SIMULTANEOUS
-        past = past_after_delivery(pasts, sends, timelines, rules.dest_bits, per_process, past, event, own)
+        past = past_after_delivery(space, past, event, delivery_dependency(depends, kind, is_atomic and place > first))
     for index in range(unchecked):
         if not is_deliverable(pasts, sends, past, protocol.events[index]):
             flags |= CAUSAL_ORDER
-    step = steps.size[0]
-    steps.first[step] = local_packets.size[0]
-    first_copy, copy_count = answers.rows[answer, FIRST_COPY], answers.rows[answer, COPY_COUNT]
-    steps.length[step] = copy_count
-    for place in range(first_copy, first_copy + copy_count):
-        copy = copied.items[place]
-        message = copies.message[copy]
-        event = 0
+    return past, flags
+
+
+@inlined
+def append_packet(local_packets: Pool, packet: int) -> None:
+    """Add a packet to those of the step that is being built."""
+    local_packets.items[local_packets.size[0]] = packet
+    local_packets.size[0] += 1
+
+
+@inlined
+def add_packets(
+    space: SpaceTables, model: ModelTables, local: int, past: int, current: int, incoming: int, answer: int
+) -> int:
+    """Intern and append the packets that a step transmits. Return the properties that they violate."""
+    packets, copies, protocol, flags = space.packets, model.copies, model.protocol, 0
+    first = model.answers.rows[answer, FIRST_COPY]
+    for place in range(first, first + model.answers.rows[answer, COPY_COUNT]):
+        copy = model.copied.items[place]
+        message, event = copies.message[copy], 0
         if message >= 0:
-            event = find_event(
-                pasts, sends, held, locals.held[local], past, current, messages, message, rules, np.bool_(False)
-            )
+            event = find_event(space, model.messages, message, past, space.locals.held[local], current, False)
             if event <= 0 and protocol.forwards:
-                event = find_stored(sends, held, stored, incoming, messages, message, rules.dest_bits, owner) or event
+                event = find_stored_by(space, model, message, local, incoming) or event
             if event <= 0:
-                rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
-                rules.error[1] = owner
+                report_unknown_message(space.rules, event, space.pasts.owner[past])
                 event = 0
-        batch = 0
-        if protocol.forwards:
-            batch = resolve_batch(
-                copy, pasts, sends, held, locals.held[local], past, current, stored, incoming, messages, rules, protocol
-            )
-        size = packets.size[0]
-        packet = intern_packet(
-            packets, sends, per_process, pasts.newest.shape[1], event, copy, copies.sender[copy], copies.to[copy],
-            protocol.carried, batch,
-        )  # fmt: skip
-        if rules.judge_facts and packets.size[0] > size and event > 0:
-            packets.flags[packet] = check_packet_facts(pasts, sends, rules.dest_bits, packet_facts, packet, packets)
+        batch = resolve_batch(space, model, copy, local, past, current, incoming) if protocol.forwards else 0
+        first_new = packets.size[0]
+        packet = intern_packet(space, event, copy, copies.sender[copy], copies.to[copy], protocol.carried, batch)
+        if space.rules.judge_facts and packet >= first_new and event > 0:
+            packets.flags[packet] = check_packet_facts(space, model.packet_facts, packet)
         flags |= packets.flags[packet]
-        local_packets.items[local_packets.size[0]] = packet
-        local_packets.size[0] += 1
-    added = 0
-    arrives = kind == RECEIVING or (kind == SENDING and rules.takes_own)
-    if arrives and kind == SENDING:
-        for place in range(first_copy, first_copy + copy_count):
-            copy = copied.items[place]
-            message = copies.message[copy]
-            if copies.to[copy] == owner and message >= 0 and matches_id(sends, current, messages, message):
-                arrives = False  # the own copy stays in transit
-    if arrives and current > 0 and is_addressed(rules, sends, current, owner):
-        added = current
-    if items != 0 or (added > 0 and not is_delivered(pasts, sends, per_process, past, added)):
-        items = update_held(held, pasts, sends, per_process, items, past, added)
-    if protocol.forwards or protocol.partial_sends:
-        tail = 0
-        if protocol.forwards:
-            relayed = current if current != added else 0
-            tail = store_events(held, pasts, sends, past, stored, incoming, relayed, protocol.events)
-        if protocol.partial_sends:
-            tail = prepend_packets(
-                held, packets, local_packets.items, steps.first[step], local_packets.size[0], pasts.newest.shape[1],
-                tail,
-            )  # fmt: skip
-        items = replace_tail(held, items, tail, protocol.events)
-    size = locals.size[0]
-    new = intern_local(locals, pasts, sends, answers.rows[answer, STATE], past, items, locals.earlier[local])
-    if locals.size[0] > size:
-        if rules.judge_facts:
-            locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
-        if not rules.has_internal and delays_needlessly(
-            pasts, sends, held, locals, new, answers, -1, delivered, messages
-        ):
-            locals.flags[new] |= NEEDLESS_DELAY
-    flags |= locals.flags[new]
-    more = answers.rows[answer, MORE] != 0
-    steps.next[step] = new
-    steps.flags[step] = flags
-    steps.alternative[step] = step + 1 if more else -1
-    steps.size[0] = step + 1
-    return more
+        append_packet(space.local_packets, packet)
+    return flags
 
 
-@kernel
-def add_silent_step(steps, local_packets, after, flags):
-    """Store a step without alternatives that leads to the local state `after` and transmits nothing."""
+@inlined
+def arrives_in_step(space: SpaceTables, model: ModelTables, owner: int, current: int, kind: int, answer: int) -> bool:
+    """Return whether the message `current` reaches `owner` in a step: by its receipt, or as the sender's own copy."""
+    if current == 0 or not is_addressed(space.rules, space.sends, current, owner):
+        return False
+    if kind != SENDING or not space.rules.takes_own:
+        return kind == RECEIVING
+    first = model.answers.rows[answer, FIRST_COPY]
+    for place in range(first, first + model.answers.rows[answer, COPY_COUNT]):
+        copy = model.copied.items[place]
+        to, message = model.copies.to[copy], model.copies.message[copy]
+        if to == owner and message >= 0 and matches_id(space.sends, current, model.messages, message):
+            return False  # the own copy stays in transit
+    return True
+
+
+@inlined
+def held_after_step(
+    space: SpaceTables,
+    model: ModelTables,
+    local: int,
+    past: int,
+    current: int,
+    incoming: int,
+    arrived: int,
+    first_packet: int,
+) -> int:
+    """Return the list of held messages after a step, with its tail (see `protocol_tables`).
+
+    `arrived` is the message that reaches the process, or 0. The step's packets begin at `first_packet`.
+    """
+    protocol, items, per_process = model.protocol, space.locals.held[local], space.rules.per_process
+    if items != 0 or (arrived > 0 and not is_delivered(space.pasts, space.sends, per_process, past, arrived)):
+        items = update_held(space, items, past, arrived)
+    if not protocol.forwards and not protocol.partial_sends:
+        return items
+    tail = 0
+    if protocol.forwards:
+        stored = stored_of(space.held, space.locals.held[local])
+        relayed = current if current != arrived else 0
+        tail = store_events(space, past, stored, incoming, relayed, protocol.events)
+    if protocol.partial_sends:
+        tail = prepend_packets(space, first_packet, space.local_packets.size[0], tail)
+    return replace_tail(space.held, items, tail, protocol.events)
+
+
+@inlined
+def commit_step(space: SpaceTables, after: int, flags: int, first_packet: int, has_more: bool) -> None:
+    """Store a step to the local state `after`. Its packets are those appended since `first_packet`."""
+    steps = space.steps
     step = steps.size[0]
     steps.next[step] = after
     steps.flags[step] = flags
-    steps.alternative[step] = -1
-    steps.first[step] = local_packets.size[0]
-    steps.length[step] = 0
+    steps.alternative[step] = step + 1 if has_more else -1
+    steps.first[step] = first_packet
+    steps.length[step] = space.local_packets.size[0] - first_packet
     steps.size[0] = step + 1
 
 
+@inlined
+def build_step(
+    space: SpaceTables, model: ModelTables, local: int, current: int, incoming: int, kind: int, answer: int
+) -> bool:
+    """Build the step from `local` for the alternative `answer` of a model call; return whether another follows.
+
+    `current` is the send event of the message sent or received, or 0; `incoming` lists the other messages in the
+    received packet.
+    """
+    pasts, locals, rules, answers = space.pasts, space.locals, space.rules, model.answers
+    past = locals.past[local]
+    owner = pasts.owner[past]
+    depends = answers.rows[answer, DEPENDS]
+    if depends > 0 and not has_happened(depends, space.timelines.length[pasts.timeline[past]]):
+        report_error(rules, UNKNOWN_EVENT, owner)
+        depends = 0
+    if kind == SENDING:
+        past = past_after_send(space, past, current)
+    elif kind == INTERNAL and depends >= 0:
+        past = past_after_internal(space, past, depends)
+    past, flags = apply_deliveries(space, model, local, past, current, incoming, kind, answer, depends)
+    first_packet = space.local_packets.size[0]
+    flags |= add_packets(space, model, local, past, current, incoming, answer)
+    arrived = current if arrives_in_step(space, model, owner, current, kind, answer) else 0
+    items = held_after_step(space, model, local, past, current, incoming, arrived, first_packet)
+    first_new = locals.size[0]
+    new = intern_local(space, answers.rows[answer, STATE], past, items, locals.earlier[local])
+    if new >= first_new:
+        if rules.judge_facts:
+            locals.flags[new] = check_state_facts(space, model.state_facts, new)
+        if not rules.has_internal and delays_needlessly(space, model, new, -1):  # else see `flag_needless_delays`
+            locals.flags[new] |= NEEDLESS_DELAY
+    flags |= locals.flags[new] | (kind_bits(model.protocol, answer) & OPTIONAL)
+    has_more = answers.rows[answer, MORE] != 0
+    commit_step(space, new, flags, first_packet, has_more)
+    return has_more
+
+
 @kernel
-def intern_start(model, process, pasts, sends, locals, rules, state_facts):
-    """Intern the initial local state of a process. Initial states must be interned before all others."""
+def add_silent_step(space: SpaceTables, after: int, flags: int) -> None:
+    """Store a step without alternatives that leads to the local state `after` and transmits nothing."""
+    commit_step(space, after, flags, space.local_packets.size[0], False)
+
+
+@kernel
+def intern_start(space: SpaceTables, state_facts: FactMasks, start: int, process: int) -> int:
+    """Intern the initial local state of a process, with the model state `start`.
+
+    Initial states must be interned before all others.
+    """
+    pasts, locals = space.pasts, space.locals
     new = pasts.size[0]
     pasts.owner[new] = process
     pasts.timeline[new] = 0
@@ -290,125 +374,132 @@ def intern_start(model, process, pasts, sends, locals, rules, state_facts):
     pasts.known[new] = 0
     pasts.cover[new] = 0
     past = intern_past(pasts)
-    local = intern_local(locals, pasts, sends, model, past, 0, 0)
-    if rules.judge_facts:
-        locals.flags[local] = check_state_facts(pasts, sends, state_facts, local, locals)
+    local = intern_local(space, start, past, 0, 0)
+    if space.rules.judge_facts:
+        locals.flags[local] = check_state_facts(space, state_facts, local)
     locals.reached[local] = 1
     return local
 
 
 @kernel
 def build_steps(
-    work, incoming, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
-    copies, steps, local_packets, rules, state_facts, packet_facts, protocol,
-):  # fmt: skip
+    space: SpaceTables, model: ModelTables, work: StepBatch, incoming: Int32s, begin: int, end: int
+) -> None:
     """Build the steps of the entries `begin` to `end - 1` of `work`, with all their alternatives.
 
     `incoming` is empty, or has for each entry the list of the messages that the received packet carries.
     """
     for index in range(begin, end):
-        prefetch_entries(
-            work, index, end, pasts, sends, locals, packets, answers, delivered, copied, state_facts, rules.per_process
-        )
+        prefetch_entries(space, model, work, index, end)
         answer = work.answer[index]
         if answer < 0:
             continue
-        local = work.local[index]
-        work.result[index] = steps.size[0]
-        if answer < len(protocol.kinds) and protocol.kinds[answer] & RAISES != 0:
-            add_silent_step(steps, local_packets, local, FAILED)
+        local, kind = work.local[index], work.kind[index]
+        work.result[index] = space.steps.size[0]
+        if kind_bits(model.protocol, answer) & RAISES != 0:
+            add_silent_step(space, local, FAILED)
             continue
-        more = True
-        while more:
-            current = work.hand[index]
-            if work.kind[index] == SENDING:
-                current = np.int64(
-                    intern_send(
-                        pasts, sends, timelines, locals.past[local], work.dests[index],
-                        answers.rows[answer, DEPENDS], locals.earlier[local],
-                    )
-                )  # fmt: skip
-            more = build_step(
-                local, current, incoming[index] if len(incoming) > 0 else 0, work.kind[index], answer, pasts, sends,
-                timelines, held, locals, packets, answers, delivered, messages, copied, copies, steps, local_packets,
-                rules, state_facts, packet_facts, protocol,
-            )  # fmt: skip
+        carried = incoming[index] if len(incoming) > 0 else 0
+        has_more = True
+        while has_more:
+            current = work.event[index]
+            if kind == SENDING:  # the alternatives may differ in what the send depends on
+                past, earlier = space.locals.past[local], space.locals.earlier[local]
+                current = intern_send(space, past, work.dests[index], model.answers.rows[answer, DEPENDS], earlier)
+            has_more = build_step(space, model, local, current, carried, kind, answer)
             answer += 1
 
 
 @kernel
-def flag_needless_delays(wanted, internal_answers, pasts, sends, held, locals, answers, delivered, messages):
+def flag_needless_delays(space: SpaceTables, model: ModelTables, wanted: Int32s, internal_answers: Int32s) -> None:
     """Flag the local states that hold back a message needlessly, now that their internal steps are known."""
     for index in range(len(wanted)):
         local = wanted[index]
-        answer = internal_answers[index]
-        if delays_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
-            locals.flags[local] |= NEEDLESS_DELAY
+        if delays_needlessly(space, model, local, internal_answers[index]):
+            space.locals.flags[local] |= NEEDLESS_DELAY
+
+
+@inlined
+def without_last_packets(space: SpaceTables, protocol: ProtocolTables, local: int) -> int:
+    """Return the list of held messages of a local state, once the packets of its last step can no longer be cut off."""
+    items = space.locals.held[local]
+    return replace_tail(space.held, items, stored_of(space.held, items), protocol.events)
+
+
+@inlined
+def build_restart(space: SpaceTables, model: ModelTables, local: int, start: int) -> None:
+    """Build the step in which a crashed local state restarts: in the model state `start`, unless the model recovers."""
+    locals = space.locals
+    earlier = locals.sent[local]
+    if model.protocol.recovers:
+        start, earlier = locals.earlier[local], 0  # see `protocol_tables`
+        if start == CRASHED_ID:
+            add_silent_step(space, local, FAILED)
+            return
+    new = intern_local(space, start, locals.past[local], locals.held[local], earlier)
+    if space.rules.judge_facts:
+        locals.flags[new] = check_state_facts(space, model.state_facts, new)
+    add_silent_step(space, new, locals.flags[new])
+
+
+@inlined
+def build_crash(space: SpaceTables, protocol: ProtocolTables, local: int, survivor: int) -> None:
+    """Build the step in which a local state crashes. If the model recovers, `survivor` is its model state afterwards.
+
+    The packets of the step are those that it may cut off, negated, and then the crash notices. If it may cut off any,
+    and packets may be duplicated, the next step leads to the same local state with nothing left to cut off.
+    """
+    locals, held, local_packets = space.locals, space.held, space.local_packets
+    past, items, earlier = locals.past[local], locals.held[local], locals.earlier[local]
+    owner, first_packet = space.pasts.owner[past], local_packets.size[0]
+    item = tail_of(held, items)
+    while item > 0 and held.event[item] < 0:
+        append_packet(local_packets, held.event[item])
+        item = held.rest[item]
+    may_cut = local_packets.size[0] > first_packet
+    for to in range(protocol.notices.shape[1]):
+        if to != owner:
+            sender = space.system.processes + owner  # which gives the notice a channel of its own
+            notice = intern_packet(space, 0, protocol.notices[owner, to], sender, to, protocol.carried, 0)
+            append_packet(local_packets, notice)
+    stored = store_events(space, past, items, item, 0, protocol.events) if protocol.recovers else 0
+    crashed = intern_local(space, CRASHED_ID, past, -stored, survivor if protocol.recovers else earlier)
+    commit_step(space, crashed, locals.flags[crashed], first_packet, False)
+    if may_cut and space.system.duplicates > 0:
+        settled = intern_local(space, locals.model[local], past, without_last_packets(space, protocol, local), earlier)
+        locals.flags[settled] |= locals.flags[local]
+        add_silent_step(space, settled, 0)
 
 
 @kernel
 def build_fault_steps(
-    wanted, starts, survivors, may_duplicate, pasts, sends, held, locals, packets, steps, local_packets, rules,
-    state_facts, protocol,
-):  # fmt: skip
+    space: SpaceTables, model: ModelTables, wanted: Int32s, starts: Int32s, survivors: Int32s
+) -> None:
     """Build the step in which each local state crashes, or restarts in its model state from `starts`.
 
     If the model recovers, `survivors` has the model state that survives the crash of each local state; CRASHED_ID if
-    `recover` raises, which makes the restart fail. The packets of a crash are those that it may cut off, negated, and
-    then the crash notices. If it may cut off any, and packets may be duplicated (`may_duplicate`), the next step leads
-    to the same local state with nothing left to cut off.
+    `recover` raises, which makes the restart fail.
     """
-    n = pasts.newest.shape[1]
+    locals = space.locals
     for index in range(len(wanted)):
         local = wanted[index]
-        past, items, earlier = locals.past[local], np.int64(locals.held[local]), np.int64(locals.earlier[local])
-        owner = pasts.owner[past]
-        step = steps.size[0]
-        locals.fault[local] = step
-        steps.first[step] = local_packets.size[0]
-        if locals.model[local] == CRASHED_ID and protocol.recovers and earlier == CRASHED_ID:
-            add_silent_step(steps, local_packets, local, FAILED)
-            continue
+        locals.fault[local] = space.steps.size[0]
         if locals.model[local] == CRASHED_ID:
-            start = earlier if protocol.recovers else starts[owner]
-            new = intern_local(locals, pasts, sends, start, past, items, 0 if protocol.recovers else locals.sent[local])
-            if rules.judge_facts:
-                locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
+            build_restart(space, model, local, starts[space.pasts.owner[locals.past[local]]])
         else:
-            item = tail_of(held, items)
-            while item > 0 and held.event[item] < 0:
-                local_packets.items[local_packets.size[0]] = held.event[item]
-                local_packets.size[0] += 1
-                item = held.rest[item]
-            for to in range(protocol.notices.shape[1]):
-                if to != owner:  # the sender n + owner gives the notice a channel of its own
-                    local_packets.items[local_packets.size[0]] = intern_packet(
-                        packets, sends, rules.per_process, n, 0, protocol.notices[owner, to], n + owner, to,
-                        protocol.carried, 0,
-                    )  # fmt: skip
-                    local_packets.size[0] += 1
-            stored = 0
-            if protocol.recovers:
-                stored = store_events(held, pasts, sends, past, items, item, 0, protocol.events)
-                earlier = survivors[index]
-            new = intern_local(locals, pasts, sends, np.int32(CRASHED_ID), past, -stored, earlier)
-        steps.next[step] = new
-        steps.flags[step] = locals.flags[new]
-        steps.alternative[step] = -1
-        steps.length[step] = local_packets.size[0] - steps.first[step]
-        steps.size[0] = step + 1
-        if may_duplicate and steps.length[step] > 0 and local_packets.items[steps.first[step]] < 0:
-            settled = replace_tail(held, items, stored_of(held, items), protocol.events)
-            new = intern_local(locals, pasts, sends, locals.model[local], past, settled, locals.earlier[local])
-            locals.flags[new] |= locals.flags[local]
-            add_silent_step(steps, local_packets, new, 0)
+            build_crash(space, model.protocol, local, survivors[index] if model.protocol.recovers else CRASHED_ID)
 
 
 @kernel
 def build_joint_steps(
-    wanted, answers, joints, joint_steps, states, more, pasts, sends, held, locals, rules, state_facts, protocol
-):  # fmt: skip
-    """Build the joint steps of the joint states `wanted`. `answers` has their first indices in `states`, or -1."""
+    space: SpaceTables, model: ModelTables, wanted: Int64s, answers: Int64s, states: Int32s, more: Int32s
+) -> None:
+    """Build the joint steps of the joint states `wanted`.
+
+    An alternative is a row of `states`, with the new model state of each process; `more` says whether another follows.
+    `answers` has the first alternative of each joint state, or -1.
+    """
+    locals, joints, joint_steps = space.locals, space.joints, space.joint_steps
     for index in range(len(wanted)):
         joint = wanted[index]
         answer = answers[index]
@@ -418,15 +509,13 @@ def build_joint_steps(
             joint_steps.flags[step] = 0
             for process in range(states.shape[1]):
                 local = joints.locals[joint, process]
-                items = np.int64(locals.held[local])
-                if protocol.partial_sends:  # the packets of the step before can no longer be cut off
-                    items = replace_tail(held, items, stored_of(held, items), protocol.events)
-                size = locals.size[0]
-                new = intern_local(
-                    locals, pasts, sends, states[answer, process], locals.past[local], items, locals.earlier[local]
-                )
-                if locals.size[0] > size and rules.judge_facts:
-                    locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
+                items = locals.held[local]
+                if model.protocol.partial_sends:
+                    items = without_last_packets(space, model.protocol, local)
+                first_new = locals.size[0]
+                new = intern_local(space, states[answer, process], locals.past[local], items, locals.earlier[local])
+                if new >= first_new and space.rules.judge_facts:
+                    locals.flags[new] = check_state_facts(space, model.state_facts, new)
                 joint_steps.next[step, process] = new
                 joint_steps.flags[step] |= locals.flags[new]
             joint_steps.more[step] = more[answer]

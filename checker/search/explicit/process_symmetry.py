@@ -34,7 +34,17 @@ from .hash_compaction import HashCompactionSearch
 from .random_walks import RandomWalks
 from .search import Search
 from .state_space import StateSpace
-from .symmetry_hashes import PACKET_AND_PAST, SEMANTIC, STATE_AND_PAST, ObjectHashes, Permutations, find_asymmetry
+from .symmetry_hashes import (
+    EVENTS,
+    PACKET_AND_PAST,
+    PACKETS,
+    PASTS,
+    SEMANTIC,
+    STATE_AND_PAST,
+    ObjectHashes,
+    Permutations,
+    find_asymmetry,
+)
 from .tables import Array
 
 MAX_PROCESSES = 5
@@ -125,7 +135,7 @@ class SymmetrySearch(HashCompactionSearch):
         super().__init__(*arguments)
         self.object_hashes = new_object_hashes(self.space)
         self.permutations = build_permutations(self.space)
-        self.outcomes = symmetry_hashes.new_call_outcomes()
+        self.outcomes = symmetry_hashes.new_call_outcomes(len(self.permutations.process))
         self._hash_new_objects()
 
     def run(self) -> None:
@@ -153,12 +163,9 @@ class SymmetrySearch(HashCompactionSearch):
         """Compare the new local steps with those of permuted calls. Raises UsageError if they differ."""
         self._hash_new_objects()
         space = self.space
-        call, images = np.zeros((2, len(self.permutations.process)), np.uint64)
         if find_asymmetry(
-            missing.pairs, int(missing.pair_count[0]), missing.locals, int(missing.local_count[0]), space.pasts,
-            space.locals, space.packets, space.steps, space.known_steps, space.send_steps, space.choices,
-            self.object_hashes, self.permutations, self.outcomes, call, images,
-        ):  # fmt: skip
+            space.kernel_tables, missing, space.choices, self.object_hashes, self.permutations, self.outcomes
+        ):
             raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, which answers a renamed call differently")
         return True
 
@@ -169,7 +176,8 @@ class SymmetrySearch(HashCompactionSearch):
 
     def count_object_pairs(self) -> int:
         """Return how many pairs of hashes of pasts, events and packets could collide, over all permutations."""
-        return sum(count_pairs(int(size) * len(self.permutations.process)) for size in self.object_hashes.size[:3])
+        sizes = self.object_hashes.size[[PASTS, EVENTS, PACKETS]].tolist()
+        return sum(count_pairs(size * len(self.permutations.process)) for size in sizes)
 
     def multiplicities(self, table: str) -> Array:
         """Return for each local state or packet the size of its orbit if it is the first reached member, else 0."""
@@ -193,8 +201,7 @@ class SymmetrySearch(HashCompactionSearch):
         ):  # fmt: skip
             if len(array) < needed[0]:
                 array.resize((max(int(needed[0]), len(array) + len(array) // 2), *array.shape[1:]), refcheck=False)
-        tables = space.pasts, space.sends, space.locals, space.packets
-        symmetry_hashes.hash_objects(space.per_process, self.permutations, *tables, hashed)
+        symmetry_hashes.hash_objects(space.kernel_tables, self.permutations, hashed)
         if hashed.error[0]:
             raise UsageError(f"{NOT_APPLICABLE}: {REASONS[int(hashed.error[0])]}")
 

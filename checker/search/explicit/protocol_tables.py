@@ -12,20 +12,22 @@ has used one (`ModelCalls.forwards`). A crashed local state of a model that reco
 model state in `earlier`; such a model never restarts its message numbers, so that field is free.
 """
 
-# mypy: disable-error-code="no-untyped-def, assignment"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
-import numpy as np
-
-from precede.checker.core.incarnations import NAME_ONLY
+from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import kernel
 from .interning import intern_held
 from .local_checks import DEADLOCK
-from .message_lookup import matches_id
-from .tables import Array
+from .message_lookup import matches_destinations, matches_id
+from .tables import (
+    HeldLists,
+    Messages,
+    SpaceTables,
+)
 
 ATOMIC = 1
 RAISES = 2
@@ -40,26 +42,26 @@ class ProtocolTables(NamedTuple):
     forwards: bool  # whether stored and carried messages are tracked
     partial_sends: bool
     recovers: bool
-    kinds: Array  # for each alternative in `CallResults`: ATOMIC, RAISES and OPTIONAL; 0 beyond its end
-    first_named: Array  # for each copy, and one more: where its messages begin in `named`
-    named: Array  # the messages in the control information of the copies
-    carried: Array  # for each packet: the list of the send events that it carries
-    notices: Array  # (n): the copies by which each process is told that this one has crashed
-    events: Array  # scratch space
-    delivers_stored: Array  # (1): set once a step delivers a stored or carried message
+    kinds: Int32s  # for each alternative in `CallResults`: ATOMIC, RAISES and OPTIONAL; 0 beyond its end
+    first_named: Int32s  # for each copy, and one more: where its messages begin in `named`
+    named: Int32s  # the messages in the control information of the copies
+    carried: Int32s  # for each packet: the list of the send events that it carries
+    notices: Int32s  # (n): the copies by which each process is told that this one has crashed
+    events: Int64s  # scratch space
+    delivers_stored: Int64s  # (1): set once a step delivers a stored or carried message
 
 
 @kernel
-def tail_of(held, items):
+def tail_of(held: HeldLists, items: int) -> int:
     """Return the tail of a list of held messages; 0 if it has none."""
-    item = np.int64(items)
+    item = items
     while item > 0:
         item = held.rest[item]
     return -item
 
 
 @kernel
-def stored_of(held, items):
+def stored_of(held: HeldLists, items: int) -> int:
     """Return the list of stored messages in the tail of a list of held messages."""
     item = tail_of(held, items)
     while item > 0 and held.event[item] < 0:
@@ -68,7 +70,7 @@ def stored_of(held, items):
 
 
 @kernel
-def intern_events(held, events, count):
+def intern_events(held: HeldLists, events: Int64s, count: int) -> int:
     """Return the list of the distinct numbers among the first `count` of `events`, in descending order."""
     result = last = 0
     while True:
@@ -82,9 +84,13 @@ def intern_events(held, events, count):
 
 
 @kernel
-def store_events(held, pasts, sends, past, first, second, added, events):
-    """Return the union of two lists and the event `added` (0: none), without the events that lie in `past`."""
-    count, event, item, later = 0, np.int64(added), np.int64(first), np.int64(second)
+def store_events(space: SpaceTables, past: int, first: int, second: int, added: int, events: Int64s) -> int:
+    """Return the union of two lists and the event `added` (0: none), without the events that lie in `past`.
+
+    `events` is scratch space.
+    """
+    held, pasts, sends = space.held, space.pasts, space.sends
+    count, event, item, later = 0, added, first, second
     while True:
         if event > 0 and sends.number[event] > sends.number[pasts.newest[past, sends.sender[event]]]:
             events[count] = event
@@ -93,21 +99,19 @@ def store_events(held, pasts, sends, past, first, second, added, events):
             item, later = later, 0
         if item <= 0:
             return intern_events(held, events, count)
-        event, item = np.int64(held.event[item]), np.int64(held.rest[item])
+        event, item = held.event[item], held.rest[item]
 
 
 @kernel
-def find_stored(sends, held, first, second, messages, message, dest_bits, owner):
+def find_stored(space: SpaceTables, messages: Messages, message: int, first: int, second: int, owner: int) -> int:
     """Return the oldest send event in two lists that `message` can refer to; 0 if there is none."""
-    best, item, later = 0, np.int64(first), np.int64(second)
+    held, sends = space.held, space.sends
+    best, item, later = 0, first, second
     while item > 0 or later > 0:
         if item <= 0:
             item, later = later, 0
-        event, item = np.int64(held.event[item]), np.int64(held.rest[item])
-        if messages.tag[message] == NAME_ONLY:
-            fits = (dest_bits[sends.dests[event]] >> np.uint64(owner)) & np.uint64(1) != np.uint64(0)
-        else:
-            fits = messages.dests[message] == sends.dests[event]
+        event, item = held.event[item], held.rest[item]
+        fits = matches_destinations(space, event, messages, message, owner)
         is_older = best == 0 or sends.number[event] < sends.number[best]
         if fits and is_older and matches_id(sends, event, messages, message):
             best = event
@@ -115,24 +119,25 @@ def find_stored(sends, held, first, second, messages, message, dest_bits, owner)
 
 
 @kernel
-def replace_tail(held, items, tail, events):
-    """Return the list of held messages `items` with another tail."""
-    count, item = 0, np.int64(items)
+def replace_tail(held: HeldLists, items: int, tail: int, events: Int64s) -> int:
+    """Return the list of held messages `items` with another tail. `events` is scratch space."""
+    count, item = 0, items
     while item > 0:
         events[count] = held.event[item]
-        count, item = count + 1, np.int64(held.rest[item])
-    result = -np.int64(tail)
+        count, item = count + 1, held.rest[item]
+    result = -tail
     for index in range(count - 1, -1, -1):
         result = intern_held(held, events[index], result)
     return result
 
 
 @kernel
-def prepend_packets(held, packets, numbers, begin, end, processes, rest):
-    """Return the list `rest` behind the negated packets `numbers[begin:end]`, stably sorted by receiver."""
-    result = np.int64(rest)
-    for to in range(processes - 1, -1, -1):
+def prepend_packets(space: SpaceTables, begin: int, end: int, rest: int) -> int:
+    """Return the list `rest` behind the negated `local_packets` `begin` to `end - 1`, stably sorted by receiver."""
+    held, packets, numbers = space.held, space.packets, space.local_packets.items
+    result = rest
+    for to in range(space.system.processes - 1, -1, -1):
         for place in range(end - 1, begin - 1, -1):
             if packets.to[numbers[place]] == to:
-                result = intern_held(held, -np.int64(numbers[place]), result)
+                result = intern_held(held, -numbers[place], result)
     return result

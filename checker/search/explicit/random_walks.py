@@ -10,7 +10,7 @@ import numpy as np
 from precede.checker.core.result import Schedule
 from precede.checker.support.stop_reason import Stopped
 from .search import Search, ViolationSite, pad_states, split_bits
-from .successors import walk_at_random
+from .successors import RandomWalk, walk_at_random
 from .tables import Array
 
 STEPS_PER_BATCH = 256
@@ -53,8 +53,8 @@ class RandomWalks(Search):
         worker = self.workers[0]
         self.reset_buffers(worker, 1)
         old_length, found = int(self.length[0]), worker.found
-        arguments = (*self.kernel_arguments(worker), budget)
-        ended = walk_at_random(self.row, self.path, self.length, self.random, *arguments)
+        walk = RandomWalk(self.row, self.path, self.length, self.random)
+        ended = walk_at_random(self.space.kernel_tables, worker, walk, budget)
         self.transitions += int(self.length[0]) - old_length
         for bit in split_bits(int(found.mask[0])):
             if bit not in self.violations:
@@ -63,7 +63,7 @@ class RandomWalks(Search):
                 self.record_violation(bit, site)
         if worker.missing.row_count[0]:
             self.compute_missing(worker.missing)
-        return bool(ended)
+        return ended
 
     def record_violation(self, bit: int, site: ViolationSite) -> None:
         """Also keep the walk that has led to the violation."""

@@ -9,8 +9,9 @@ from __future__ import annotations
 import numpy as np
 
 from .fair_cycles import find_fair_components, find_strong_components
+from .obligations import NO_DUTY
 from .protocol_tables import OPTIONAL
-from .reduced_successors import ABSORBED, TAKEN, StepEdges, StepUses
+from .reduced_successors import ABSORBED, NO_STEP, TAKEN, StepEdges, StepUses
 from .state_space import StateSpace
 
 MAX_ROUNDS = 200
@@ -28,6 +29,7 @@ def may_have_cycle(space: StateSpace, uses: StepUses) -> bool:
             return False
         before, after, lengths = uses.local[steps], table.next[steps], table.length[steps]
         moves = before != after
+        # The indices in `local_packets` of the packets of all these steps.
         items = np.repeat(table.first[steps] - np.cumsum(lengths) + lengths, lengths) + np.arange(lengths.sum())
         is_fed = (uses.packet[steps] == 0) | np.isin(uses.packet[steps], space.local_packets.items[items])
         is_kept = is_fed & (~moves | (np.isin(before, after[moves]) & np.isin(after, before[moves])))
@@ -68,6 +70,8 @@ def has_fair_component(space: StateSpace, uses: StepUses, edges: StepEdges, stat
     last = np.flatnonzero(space.steps.alternative[: int(space.steps.size[0])] < 0)
     is_internal = (first >= 0) & (np.searchsorted(last, first) == np.searchsorted(last, step))
     is_forced = is_internal & (space.steps.flags[step] & OPTIONAL == 0)
-    duty = np.where(step < 0, 0, np.where(is_forced, -1 - space.pasts.owner[space.locals.past[local]], packet))
+    # As in `obligations`, the duty of an internal step is negative, and there is one for each process.
+    internal_duty = -1 - space.pasts.owner[space.locals.past[local]]
+    duty = np.where(step == NO_STEP, NO_DUTY, np.where(is_forced, internal_duty, packet))  # a send has the packet 0
     losses = space.system.losses
     return bool(find_fair_components(component, source, component[source] == component[target], duty, losses))

@@ -19,10 +19,11 @@ from precede.checker.core.result import Schedule
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.stop_reason import Stopped
 from precede.models import Model
+from .actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
 from .breadth_first import BreadthFirstSearch
 from .enabled_actions import MissingSteps, SystemConfig
 from .idle_receipts import find_receipts, mark_unstable_receipts
-from .local_checks import DEADLOCK, FAILED, FAILURE, NEEDLESS_DELAY
+from .local_checks import DEADLOCK, FAILED, FAILURE, NEEDLESS_DELAY, PROPERTY_BITS
 from .property_monitors import Properties
 from .reduced_cycles import has_fair_component, may_have_cycle
 from .reduced_successors import (
@@ -30,22 +31,25 @@ from .reduced_successors import (
     NO_EDGES,
     UNDELIVERED_EDGES,
     UNSTABLE,
+    Moves,
     ReducedStates,
+    ReducedTables,
     ReductionRules,
     StepEdges,
     StepUses,
     expand_reduced,
     intern_state,
 )
-from .search import PROPERTY_BITS, Search, ViolationSite, split_bits
+from .search import Search, ViolationSite, split_bits
 from .state_vectors import CRASHES, FirstViolations, Scratch
-from .successors import MAX_ALTERNATIVES
 from .tables import Array, new_hash_index, reserve, reserve_hashed
 
 MAX_ROUNDS = 6
 """After this many rounds with unstable receipts, no receipt is absorbed."""
 TRIAL_STATES = 30_000
 """The search gives up if it has reduced nothing among this many states: the full search is then faster."""
+SPARE_MISSING_ROWS = 16
+"""Even for one state, the list of missing steps has room for those of so many more, which saves repetitions."""
 NOTHING_REDUCED = Stopped("nothing can be reduced")
 
 
@@ -173,14 +177,13 @@ class ReducedSearch(Search):
             self.stored = reserve_hashed(self.stored, len(waiting) * most + 1)
             reserve(self.edges, len(waiting) * most if self.recorded else 0)
             self.reserve_uses()
-            missing = space.new_missing(len(waiting) + 16, most)
+            # The receipts of successors are missing too. What does not fit is listed when the state is expanded again.
+            missing = space.new_missing(len(waiting) + SPARE_MISSING_ROWS, most)
             found = FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS)))
-            expand_reduced(
-                waiting, self.stored, self.edges, self.uses, self.rules, np.zeros((most, 5), np.int64), space.pasts,
-                space.locals, space.packets, space.steps, space.known_steps, space.send_steps, space.local_packets,
-                space.system, missing, found,
-                Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_)),
-            )  # fmt: skip
+            scratch = Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_))
+            moves = Moves._make([*np.zeros((len(Moves._fields) - 1, most), np.int64), np.zeros(1, np.int64)])
+            tables = ReducedTables(self.rules, self.stored, self.edges, self.uses, missing, found, scratch, moves)
+            expand_reduced(space.kernel_tables, tables, waiting)
             self.states, self.transitions = int(self.stored.size[0]), int(self.rules.transitions[0])
             self._collect_paths(found)
             waiting = missing.rows[: missing.row_count[0]]
@@ -209,6 +212,7 @@ class ReducedSearch(Search):
                 actions.append(int(self.stored.action[number]))
                 number = int(self.stored.parent[number])
             self._paths[bit] = actions[::-1], last, np.flatnonzero(self.uses.how & ABSORBED)
+            # State numbers last for one round only, so the site names the path instead, by its negated bit.
             self.record_violation(bit, ViolationSite(len(actions), -bit, last))
 
     def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
@@ -217,7 +221,7 @@ class ReducedSearch(Search):
             return self.replay_actions([])
         path, last, absorbed = self._paths[-hit.row]
         system, row, actions = self.space.system, self.initial, []
-        first = system.processes * (system.width + 3) + 1
+        first = system.places.packet
 
         def take(place: int, alternative: int = 0) -> None:
             nonlocal row
@@ -226,16 +230,16 @@ class ReducedSearch(Search):
 
         def take_reduced(action: int) -> None:
             place, alternative = divmod(action, MAX_ALTERNATIVES)
-            if not system.queued and place > first and (place - first) % 3 == 1:
-                take(place)
-                place -= 1
+            if not system.queued and place > first and (place - first) % PLACES_PER_PACKET == DUPLICATION:
+                take(place)  # in the reduced graph this action also receives the packet
+                place += RECEIPT - DUPLICATION
             take(place, alternative)
 
         def list_receipts() -> list[tuple[int, int]]:
             """Return the place and the first local step of each enabled receipt."""
             places = sorted({action // MAX_ALTERNATIVES for action, _ in self.successors(row)})
-            places = [place for place in places if place >= first and (place - first) % 3 == 0]
-            packets = row[system.head + (np.array(places, np.int64) - first) // 3]
+            places = [place for place in places if place >= first and (place - first) % PLACES_PER_PACKET == RECEIPT]
+            packets = row[system.head + (np.array(places, np.int64) - first) // PLACES_PER_PACKET]
             steps = find_receipts(self.space, row[self.space.packets.to[packets]], packets)
             return list(zip(places, steps.tolist(), strict=True))
 
@@ -253,5 +257,6 @@ class ReducedSearch(Search):
         if last >= 0:
             take_reduced(last)
         while hit.row == -DEADLOCK and (receipts := list_receipts()):
-            take(receipts[0][0] + 2)
+            place, _ = receipts[0]
+            take(place + LOSS - RECEIPT)  # a deferred loss
         return self.replay_actions(actions)

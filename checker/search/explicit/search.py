@@ -1,6 +1,6 @@
 """The base class of all explicit-state searches: buffers, first violations, and computing missing local steps.
 
-A `row` is a state vector (see `state_vectors`), and an *action* is a transition's number (see `successors`). Kernels
+A `row` is a state vector (see `state_vectors`), and an *action* is a transition's number (see `actions`). Kernels
 (compiled functions) expand states from cached *local steps*, the reactions of single processes. If a step is not
 cached, the search calls the Python model and expands the state again. A *scenario* (`script`) prescribes the sends.
 """
@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, NamedTuple, Self
+from typing import NamedTuple, Self
 
 import numpy as np
 
@@ -19,30 +19,27 @@ from precede.checker.core.result import Schedule
 from precede.checker.support.errors import ModelError
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from ..failures import replay_failure
+from .actions import MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
 from .decoding import Decoder
 from .enabled_actions import RENDEZVOUS, MissingSteps
 from .local_checks import FAILED, FAILURE, PROPERTY_BITS
+from .obligations import NO_DUTY, list_obligations
 from .property_monitors import Properties, PropertyMonitor
-from .protocol_tables import OPTIONAL
 from .state_space import StateSpace
 from .state_vectors import FirstViolations, Scratch, Successors
-from .successors import MAX_ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_states
+from .successors import TOO_MANY_ALTERNATIVES, ThreadBuffers, expand_states
 from .tables import CRASHED_ID, Array, StateStore, reserve
 from .visited import new_index, rehash_states
 
 BLOCK_SIZE = 8192
 """The number of states expanded before the search checks its limits and computes missing local steps."""
+BLOCK_SUCCESSORS, GROWN_BLOCK_SUCCESSORS = 200_000, 1_000_000
+"""The most successors that the states of a block could have, which bounds the size of the buffers: at the start, and
+after the model has shown more alternatives."""
+WIDENING_MARGIN = 8
+"""State vectors are lengthened by this many entries more than needed, since each widening copies all states."""
 MAX_IN_TRANSIT = 500
 """The most packets that one state may have in transit."""
-
-
-class ThreadBuffers(NamedTuple):
-    """The arrays that one thread writes while it expands states."""
-
-    missing: MissingSteps
-    found: FirstViolations
-    scratch: Scratch
-    successors: Successors
 
 
 class Lasso(NamedTuple):
@@ -50,6 +47,15 @@ class Lasso(NamedTuple):
 
     start: int
     actions: list[int]
+
+
+class ProgressSteps(NamedTuple):
+    """Transitions that fairness forces. Each array has one entry for each."""
+
+    source: Array  # the index of its state among those that were expanded
+    action: Array
+    after: Array  # the state vector to which it leads
+    duty: Array  # see `obligations`
 
 
 CycleFinder = Callable[["Search", list[StateStore], bool], Lasso | None]
@@ -66,7 +72,7 @@ class ViolationSite(NamedTuple):
     @property
     def steps(self) -> int:
         """The length of the run to the violation."""
-        return self.depth + (self.action >= 0)
+        return self.depth + 1 if self.action >= 0 else self.depth
 
 
 class Search:
@@ -94,7 +100,7 @@ class Search:
         self.depth = 0
         self.complete = False
         self.workers: tuple[ThreadBuffers, ...] = ()
-        self.block = max(1, min(BLOCK_SIZE, 200_000 // self.max_successors))
+        self.block = max(1, min(BLOCK_SIZE, BLOCK_SUCCESSORS // self.max_successors))
 
     @classmethod
     def over(cls, space: StateSpace, watch: LimitMonitor, properties: Properties = (), *wanted: int) -> Self:
@@ -155,9 +161,9 @@ class Search:
     def max_successors(self) -> int:
         """An upper bound on the number of successors of a state."""
         space = self.space
-        actions = 3 * space.max_packets + space.processes * (int(space.choices.shape[1]) + 3) + 1
-        if space.graded:
-            actions = space.max_packets + space.processes * (int(space.choices.shape[1]) + 1)
+        actions = space.system.places.packet + PLACES_PER_PACKET * space.max_packets
+        if space.graded:  # only sends, internal steps and receipts
+            actions = space.system.places.joint + space.max_packets
         ways = space.model.max_alternatives
         if space.system.channel == RENDEZVOUS:
             combinations: int = min(MAX_ALTERNATIVES, ways ** (1 + space.model.max_transmitted))
@@ -169,14 +175,10 @@ class Search:
         """Return how many states to expand at once: fewer near the limit on states, to limit the overshoot."""
         system = self.space.system
         if system.channel == RENDEZVOUS or system.partial_sends:  # alternatives multiply as the search goes on
-            self.block = max(1, min(self.block, 1_000_000 // self.max_successors))
+            self.block = max(1, min(self.block, GROWN_BLOCK_SUCCESSORS // self.max_successors))
         if self.watch.limits.states is None:
             return self.block
         return max(1, min(self.block, (self.watch.limits.states - stored) // self.max_successors))
-
-    def kernel_arguments(self, worker: ThreadBuffers) -> tuple[Any, ...]:
-        """Return the arguments that all kernels of `successors` share."""
-        return expansion_arguments(self.space, self.space, worker)
 
     def new_buffers(self, rows: int) -> ThreadBuffers:
         """Allocate the buffers to expand `rows` states at a time."""
@@ -224,7 +226,7 @@ class Search:
         if length - self.space.system.head > MAX_IN_TRANSIT:
             hint = "does a step transmit without end? Bound what it repeats"
             raise ModelError(f"{name}: more than {MAX_IN_TRANSIT} packets in transit: {hint}")
-        length = max(length + 8, len(self.initial))
+        length = max(length + WIDENING_MARGIN, len(self.initial))
         self.space.max_packets = length - self.space.system.head
         self.initial = pad_states(self.initial, length)
         for worker in self.workers:
@@ -270,7 +272,7 @@ class Search:
             rows, worker = pad_states(rows, len(self.initial)), self.workers[0]
             self.reset_buffers(worker, len(rows))
             worker.found.mask[0] = 0
-            expand_states(rows, rows, numbers, 0, len(rows), *self.kernel_arguments(worker))
+            expand_states(self.space.kernel_tables, worker, rows, rows, numbers)
             if not worker.missing.row_count[0]:
                 return worker
             if worker.missing.length[0]:
@@ -318,17 +320,14 @@ class Search:
         refused[senders[found.parent[sends] >> 1], place[sends]] = False
         return refused
 
-    def progress_steps(self, rows: Array) -> tuple[Array, Array, Array]:
-        """Return all transitions that fairness forces: source indices, actions and successors."""
-        found, system = self._expand_on_demand(rows).successors, self.space.system
-        size, n = int(found.size[0]), system.processes
-        place = found.action[:size] // MAX_ALTERNATIVES - n * system.width  # the layout is described in `successors`
-        moves = np.where(place < 0, len(self.space.script.on) > 0, (place <= n) | ((place > 3 * n) & (place % 3 == 1)))
-        if "optional" in self.space.calls.hooks:
-            own = np.flatnonzero((place >= 0) & (place < n))
-            first = self.space.locals.internal[rows[found.parent[own] >> 1, place[own]]]
-            moves[own] = self.space.steps.flags[first + found.action[own] % MAX_ALTERNATIVES] & OPTIONAL == 0
-        return found.parent[:size][moves] >> 1, found.action[:size][moves], found.row[:size][moves]
+    def progress_steps(self, rows: Array) -> ProgressSteps:
+        """Return all transitions of these states that fairness forces."""
+        found = self._expand_on_demand(rows).successors
+        size = int(found.size[0])
+        sources, actions, duties = found.parent[:size] >> 1, found.action[:size], np.zeros(size, np.int32)
+        list_obligations(self.space.kernel_tables, np.ascontiguousarray(rows), sources, actions, duties)
+        is_forced = duties != NO_DUTY
+        return ProgressSteps(sources[is_forced], actions[is_forced], found.row[:size][is_forced], duties[is_forced])
 
     def held_by_scenario(self, row: Array) -> list[int]:
         """Return the packets of a state whose receipt only an `arrive` line of the scenario prevents."""
@@ -336,13 +335,18 @@ class Search:
             return []
         worker, system = self._expand_on_demand(row[None]), self.space.system
         places = worker.successors.action[: worker.successors.size[0]] // MAX_ALTERNATIVES
-        first = system.processes * (system.width + 3) + 1
-        packets = enumerate(row[system.head :].tolist())
-        return [packet for i, packet in packets if packet and worker.scratch.allowed[i] and first + 3 * i not in places]
+        held = []
+        for index, packet in enumerate(self.decoder.packet_numbers(row)):
+            if (
+                worker.scratch.allowed[index]
+                and system.places.packet + PLACES_PER_PACKET * index + RECEIPT not in places
+            ):
+                held.append(packet)
+        return held
 
     def _find_quiescent(self, rows: Array) -> list[int]:
         """Return the indices of the states in which no progress step is enabled."""
-        quiescent = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows)[0])
+        quiescent = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows).source)
         return [index for index in quiescent.tolist() if not self.held_by_scenario(rows[index])]
 
     def collect_violations(self, found: FirstViolations, depth_of: Callable[[int], int]) -> None:
@@ -363,15 +367,6 @@ def record_early_stop(watch: LimitMonitor) -> Iterator[None]:
         watch.reason = OUT_OF_MEMORY
     except Aborted as aborted:
         watch.record(aborted)
-
-
-def expansion_arguments(space: Any, marked: Any, worker: ThreadBuffers) -> tuple[Any, ...]:
-    """Return the arguments of the kernels of `successors`: `locals` and `packets` of `marked`, others of `space`."""
-    return (
-        space.pasts, space.sends, space.held, marked.locals, marked.packets, space.steps, space.known_steps,
-        space.send_steps, space.local_packets, space.joints, space.joint_steps, space.system, space.script,
-        worker.missing, worker.found, worker.scratch, worker.successors,
-    )  # fmt: skip
 
 
 def pad_states(rows: Array, length: int) -> Array:

@@ -57,7 +57,7 @@ class SpeculativeCalls:
         """Return WAITS or WAITS_NEEDLESSLY for each (local state, packet) pair whose packet a queue holds back."""
         space = self._space
         due = np.zeros(len(pairs), np.bool_)
-        mark_due(pairs, space.pasts, space.sends, space.locals, space.packets, space.rules, due)
+        mark_due(space.kernel_tables, pairs, due)
         models, copies = space.locals.model[pairs[due, 0]].tolist(), space.packets.copy[pairs[due, 1]].tolist()
         answers = np.full(len(pairs), WAITS, np.int64)
         answers[due] = [WAITS_NEEDLESSLY if refused else WAITS for refused in map(self._refuses, models, copies)]

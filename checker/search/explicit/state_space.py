@@ -24,12 +24,13 @@ from precede.checker.programs.model import as_program
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Joint, Message, Model, Packet, Signal, State, Step
 from . import call_batches, local_steps
+from .actions import number_places
 from .call_batches import INCARNATION_FACTOR, list_new_receives, list_new_sends, prepare_receives, store_receive_steps
 from .call_results import ResultStore
 from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED, MissingSteps, ScenarioMasks, SystemConfig
 from .interning import intern_joint
 from .local_checks import FAILED
-from .local_steps import INTERNAL, NONE, StepBatch, StepRules, build_fault_steps, build_steps, intern_start
+from .local_steps import INTERNAL, ModelTables, StepBatch, build_fault_steps, build_steps, intern_start
 from .parallel_calls import (
     FACTS,
     INTERNAL_CALL,
@@ -43,7 +44,7 @@ from .parallel_calls import (
 )
 from .protocol_tables import ProtocolTables
 from .speculative_calls import SpeculativeCalls, without_queries
-from .tables import CRASHED_ID, Array, Storage, append, reserve, reserve_hashed, reserve_map
+from .tables import CRASHED_ID, NONE, Array, StepRules, Storage, append, reserve, reserve_hashed, reserve_map
 
 Parameters = ParamSpec("Parameters")
 Found = TypeVar("Found")
@@ -100,7 +101,7 @@ class StateSpace(Storage):
             most_sends=bounds.sends,
             most_sends_each=self.per_process,
             width=self.choices.shape[1],
-            head=self.processes + faulty,
+            head=self.processes + 1 if faulty else self.processes,  # one entry holds the fault counts
             duplicates=bounds.duplicates,
             losses=bounds.losses,
             crashes=bounds.crashes,
@@ -109,6 +110,7 @@ class StateSpace(Storage):
             has_internal=model_class.internal is not Model.internal or "optional" in calls.hooks,
             has_joint=model_class.joint is not Model.joint,
             partial_sends=bounds.cuts_sends,
+            places=number_places(self.processes, self.choices.shape[1]),
             reports_recoveries=calls.recovers and calls.labels() is not None,
         )
         self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)
@@ -143,6 +145,21 @@ class StateSpace(Storage):
         """Whether all runs to a state have the same length, so that a search may discard earlier levels."""
         return self.system.direct and not self.rules.takes_own  # an own copy that waits takes a step more
 
+    @property
+    def model_tables(self) -> ModelTables:
+        """The results of the model's calls as they are now, for one call of a kernel."""
+        model = self.model
+        return ModelTables(
+            answers=model.answers,
+            delivered=model.delivered,
+            copied=model.copied,
+            messages=model.message_table,
+            copies=model.copy_table,
+            state_facts=model.state_facts,
+            packet_facts=model.copy_facts,
+            protocol=self.protocol,
+        )
+
     def track_delivery_order(self) -> None:
         """Make the order of each process's deliveries part of its state. Semantic models have it there already."""
         self.tracks_delivery_order = True
@@ -172,7 +189,7 @@ class StateSpace(Storage):
             starts.append(self.model.states.intern(self.calls.start(process + 1)))
             self._flush()
             self.pasts, self.locals = reserve_hashed(self.pasts, 2), reserve_hashed(self.locals, 2)
-            row[process] = intern_start(starts[-1], process, self.pasts, self.sends, self.locals, self.rules, facts)
+            row[process] = intern_start(self.kernel_tables, facts, starts[-1], process)
         if self.bounds.crashes:
             self.starts = np.array(starts, np.int32)
         if self.calls.detects_crashes:
@@ -401,7 +418,7 @@ class StateSpace(Storage):
         `run` calls the kernel that does most of this work. No table may grow before it returns.
         """
         work = new_step_batch(len(pairs))
-        prepare_receives(pairs, self.receive_cache, self.pasts, self.sends, self.locals, self.packets, self.rules, work)
+        prepare_receives(self.kernel_tables, self.receive_cache, pairs, work)
         incoming = self.protocol.carried[pairs[:, 1]] if self.protocol.forwards and len(pairs) else None
         self._build_batch(work, incoming, run)
         return work.result
@@ -422,10 +439,7 @@ class StateSpace(Storage):
         work = new_step_batch(len(wanted))
         work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, internal[0], NONE
         if self.system.has_internal:
-            local_steps.flag_needless_delays(
-                wanted, internal[1], self.pasts, self.sends, self.held, self.locals, self.model.answers,
-                self.model.delivered, self.model.message_table,
-            )  # fmt: skip
+            local_steps.flag_needless_delays(self.kernel_tables, self.model_tables, wanted, internal[1])
         self._build_batch(work)
         self.locals.internal[wanted] = work.result
         if len(self.starts):
@@ -433,10 +447,7 @@ class StateSpace(Storage):
             survivors = np.array([*map(self._find_survivor, models)], np.int32)
             may_duplicate = self.protocol.partial_sends and self.bounds.duplicates > 0
             self._reserve(2 * len(wanted) if may_duplicate else len(wanted))
-            build_fault_steps(
-                wanted, self.starts, survivors, may_duplicate, self.pasts, self.sends, self.held, self.locals,
-                self.packets, self.steps, self.local_packets, self.rules, self.model.state_facts, self.protocol,
-            )  # fmt: skip
+            build_fault_steps(self.kernel_tables, self.model_tables, wanted, self.starts, survivors)
 
     def _find_survivor(self, model: int) -> int:
         """Return the number of the model state in which a process restarts if it crashes in the state `model`.
@@ -461,11 +472,7 @@ class StateSpace(Storage):
         for begin in range(0, len(work.local), chunk):
             end = min(begin + chunk, len(work.local))
             self._reserve((end - begin) * model.max_alternatives)
-            run(partial(
-                build_steps, work, incoming, begin, end, self.pasts, self.sends, self.timelines, self.held, self.locals,
-                self.packets, model.answers, model.delivered, model.message_table, model.copied, model.copy_table,
-                self.steps, self.local_packets, self.rules, model.state_facts, model.copy_facts, self.protocol,
-            ))  # fmt: skip
+            run(partial(build_steps, self.kernel_tables, self.model_tables, work, incoming, begin, end))
         self._raise_model_error()
         self.calls.delivers_stored |= bool(self.protocol.delivers_stored[0])
 
@@ -490,7 +497,7 @@ class StateSpace(Storage):
         numbers: list[int] = []
         first: list[int] = []
         states: list[list[int]] = []
-        more: list[int] = []
+        more: list[bool] = []
         failed: list[int] = []
         for row in distinct:
             numbers.append(intern_joint(self.joints, row, self.processes))
@@ -505,7 +512,7 @@ class StateSpace(Storage):
             answers = self.model.store_joint(joint)
             first.append(len(states) if answers else -1)
             states += answers
-            more += [1] * (len(answers) - 1) + [0] * bool(answers)
+            more += [index + 1 < len(answers) for index in range(len(answers))]
         if not numbers:
             return
         self._flush()
@@ -515,10 +522,13 @@ class StateSpace(Storage):
         if self.protocol.partial_sends:
             self._reserve(total * self.processes)
         local_steps.build_joint_steps(
-            np.array(numbers, np.int64), np.array(first, np.int64), self.joints, self.joint_steps,
-            np.array(states, np.int32).reshape(-1, self.processes), np.array(more, np.int32), self.pasts, self.sends,
-            self.held, self.locals, self.rules, self.model.state_facts, self.protocol,
-        )  # fmt: skip
+            self.kernel_tables,
+            self.model_tables,
+            np.array(numbers, np.int64),
+            np.array(first, np.int64),
+            np.array(states, np.int32).reshape(-1, self.processes),
+            np.array(more, np.int32),
+        )
         self.joint_steps.flags[self.joints.first[failed]] |= FAILED
 
 

@@ -6,16 +6,35 @@ further ahead than the next. The slots are predicted for the usual steps: a rece
 a send that is new and delivers nothing. A wrong prediction costs a useless load.
 """
 
-# mypy: disable-error-code="no-untyped-def"
+# mypy: disable-error-code="no-any-return"
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import numpy as np
 
+from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import inlined, prefetch
-from .causal_pasts import hash_send, newest_after_delivery
+from .causal_pasts import bit_in_word, hash_send, newest_after_delivery, slot_of
 from .interning import hash_local, hash_packet
-from .tables import COPY_COUNT, DEPENDS, FIRST_COPY, FIRST_DELIVERY, STATE, fold, mix
+from .tables import (
+    COPY_COUNT,
+    DEPENDS,
+    FIRST_COPY,
+    FIRST_DELIVERY,
+    STATE,
+    CallResults,
+    LocalStates,
+    Pasts,
+    Sends,
+    SpaceTables,
+    fold,
+    mix,
+)
+
+if TYPE_CHECKING:
+    from .local_steps import ModelTables, StepBatch
 
 NEGATIVE_INDICES = False
 
@@ -24,9 +43,9 @@ STAGE_DISTANCE = 4
 
 
 @inlined
-def prefetch_arguments(work, index, sends, locals, answers):
+def prefetch_arguments(work: StepBatch, index: int, sends: Sends, locals: LocalStates, answers: CallResults) -> None:
     """Start loading the local state, the received send event and the model's answer of an entry."""
-    local, event, answer = work.local[index], work.hand[index], work.answer[index]
+    local, event, answer = work.local[index], work.event[index], work.answer[index]
     prefetch(locals.past, local)
     prefetch(locals.held, local)
     prefetch(locals.earlier, local)
@@ -41,7 +60,7 @@ def prefetch_arguments(work, index, sends, locals, answers):
 
 
 @inlined
-def prefetch_past(pasts, past):
+def prefetch_past(pasts: Pasts, past: int) -> None:
     """Start loading what a causal past knows of sends."""
     prefetch(pasts.newest, past)
     prefetch(pasts.known, past)
@@ -49,7 +68,7 @@ def prefetch_past(pasts, past):
 
 
 @inlined
-def predict_past_hash(pasts, sends, slots_per_process, past, delivered, sent):
+def predict_past_hash(pasts: Pasts, sends: Sends, slots_per_process: int, past: int, delivered: int, sent: int) -> Word:
     """Return the hash of the past after delivering the event `delivered`, or if that is 0, after sending `sent`."""
     owner = pasts.owner[past]
     hash = fold(fold(np.uint64(1), owner), pasts.timeline[past])
@@ -58,14 +77,14 @@ def predict_past_hash(pasts, sends, slots_per_process, past, delivered, sent):
             hash = fold(hash, newest_after_delivery(pasts, sends, past, delivered, process))
         else:
             hash = fold(hash, sent if process == owner else pasts.newest[past, process])
-    slot = sends.sender[delivered] * slots_per_process + sends.number[delivered] - 1  # -1 for the event 0
+    slot = slot_of(sends, slots_per_process, delivered)  # -1 for the event 0
     for word in range(pasts.own.shape[1]):
-        hash = mix(hash, pasts.own[past, word] | np.uint64(slot >> 6 == word) << np.uint64(slot & 63))
+        hash = mix(hash, pasts.own[past, word] | bit_in_word(slot, word))
     return hash
 
 
 @inlined
-def prefetch_slot(table, hash):
+def prefetch_slot(table: Int32s, hash: Word) -> Word:
     """Start loading the slot of a hash index at which the search for `hash` begins, and return that slot."""
     slot = hash & np.uint64(len(table) - 1)
     prefetch(table, slot)
@@ -73,11 +92,12 @@ def prefetch_slot(table, hash):
 
 
 @inlined
-def prefetch_slots(work, index, sent, pasts, sends, locals, packets, answers, copied, slots_per_process):
+def prefetch_slots(space: SpaceTables, model: ModelTables, work: StepBatch, index: int, sent: int) -> None:
     """Start loading the slots that an entry will search. If it is a send, `sent` is its predicted event."""
-    local, event, answer = work.local[index], work.hand[index], work.answer[index]
+    pasts, sends, locals, answers = space.pasts, space.sends, space.locals, model.answers
+    local, event, answer = work.local[index], work.event[index], work.answer[index]
     past, earlier = locals.past[local], locals.earlier[local]
-    past_hash = predict_past_hash(pasts, sends, slots_per_process, past, event, sent)
+    past_hash = predict_past_hash(pasts, sends, space.rules.per_process, past, event, sent)
     work.past_slot[index] = prefetch_slot(pasts.table, past_hash)
     local_hash = hash_local(past_hash, answers.rows[answer, STATE], locals.held[local], earlier)
     work.local_slot[index] = prefetch_slot(locals.table, local_hash)
@@ -85,11 +105,11 @@ def prefetch_slots(work, index, sent, pasts, sends, locals, packets, answers, co
         prefetch_slot(sends.table, hash_send(past, work.dests[index], answers.rows[answer, DEPENDS], earlier))
         first = answers.rows[answer, FIRST_COPY]
         for place in range(first, first + answers.rows[answer, COPY_COUNT]):
-            prefetch_slot(packets.table, hash_packet(sent, copied.items[place], 0))
+            prefetch_slot(space.packets.table, hash_packet(sent, model.copied.items[place], 0))
 
 
 @inlined
-def prefetch_compared(struct, slot):
+def prefetch_compared(struct: Pasts | LocalStates, slot: int) -> None:
     """Start loading the hashes of the entries of a table that a search from `slot` compares."""
     while struct.table[slot] != 0:
         prefetch(struct.hash, struct.table[slot] - 1)
@@ -97,10 +117,9 @@ def prefetch_compared(struct, slot):
 
 
 @inlined
-def prefetch_entries(
-    work, index, end, pasts, sends, locals, packets, answers, delivered, copied, state_facts, slots_per_process
-):
+def prefetch_entries(space: SpaceTables, model: ModelTables, work: StepBatch, index: int, end: int) -> None:
     """Run each stage for its entry of `work`, just before the entry `index` is built. Entries stop at `end`."""
+    pasts, sends, locals, answers = space.pasts, space.sends, space.locals, model.answers
     ahead = index + 4 * STAGE_DISTANCE
     if ahead < end and work.answer[ahead] >= 0:
         prefetch_arguments(work, ahead, sends, locals, answers)
@@ -111,15 +130,15 @@ def prefetch_entries(
         prefetch(pasts.timeline, past)
         prefetch(pasts.own, past)
         prefetch_past(pasts, past)
-        prefetch_past(pasts, sends.past[work.hand[ahead]])
+        prefetch_past(pasts, sends.past[work.event[ahead]])
         answer = work.answer[ahead]
-        prefetch(delivered.items, answers.rows[answer, FIRST_DELIVERY])
-        prefetch(state_facts.strange, answers.rows[answer, STATE])
-        prefetch(state_facts.asserted, answers.rows[answer, STATE])
+        prefetch(model.delivered.items, answers.rows[answer, FIRST_DELIVERY])
+        prefetch(model.state_facts.strange, answers.rows[answer, STATE])
+        prefetch(model.state_facts.asserted, answers.rows[answer, STATE])
     ahead -= STAGE_DISTANCE
     if ahead < end and work.answer[ahead] >= 0:
-        sent = sends.size[0] + ahead - index
-        prefetch_slots(work, ahead, sent, pasts, sends, locals, packets, answers, copied, slots_per_process)
+        sent = sends.size[0] + ahead - index  # if every entry before it is a new send too
+        prefetch_slots(space, model, work, ahead, sent)
     ahead -= STAGE_DISTANCE
     if ahead < end and work.answer[ahead] >= 0:
         prefetch_compared(pasts, work.past_slot[ahead])

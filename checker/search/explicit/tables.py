@@ -7,6 +7,8 @@ Comments give the shape of one entry: n is the number of processes, and w the nu
 bit for each possible message. A *copy* is the model's packet for one destination.
 """
 
+# mypy: disable-error-code="no-any-return"
+
 from __future__ import annotations
 
 from collections.abc import Callable
@@ -15,16 +17,20 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Integer, Word, Words
 from precede.checker.support.native.kernels import kernel, prefetch
 
 if TYPE_CHECKING:
     from .enabled_actions import ScenarioMasks, SystemConfig
-    from .local_steps import StepRules
 
 NEGATIVE_INDICES = False
 
 Array = NDArray[Any]
 MAX_LOAD = 0.6
+"""The fullest that a hash index gets. With linear probing, a search for a new key then tries about four slots."""
+
+REHASH_LOOKAHEAD = 16
+"""How many entries ahead `rehash` starts to load a slot, so that it does not wait for memory."""
 
 NON_COLUMN_FIELDS = ("table", "kinds", "level", "size")
 """The fields of a table that do not have one element for each entry."""
@@ -42,6 +48,14 @@ MAX_TOUCHED = 50_000
 CRASHED_ID = 0
 """The number of the model state that stands for a crashed process."""
 
+UNKNOWN = -1
+REQUESTED = -2
+NONE = -3
+"""Values of `LocalStates.sends`, `internal` and `fault` that are not step numbers.
+
+The steps are not computed yet, are being computed, or do not exist.
+"""
+
 
 class Pasts(NamedTuple):
     """Causal pasts, each stored as the newest known send of every process and the deliveries at its owner.
@@ -49,136 +63,136 @@ class Pasts(NamedTuple):
     That is enough: older sends, and deliveries at other processes, lie in the pasts of those sends.
     """
 
-    owner: Array  # process index 0..n-1
-    newest: Array  # (n): newest send event of each process, 0 for none
-    own: Array  # (w): messages delivered at the owner
-    known: Array  # (n, w): messages of this past addressed to each destination
-    cover: Array  # (n, w): known messages that causally precede another known message to the same destination
-    timeline: Array  # the owner's own events in their order, where the order is semantic; else 0
-    hash: Array
-    table: Array
-    size: Array
+    owner: Int32s  # process index 0..n-1
+    newest: Int32s  # (n): newest send event of each process, 0 for none
+    own: Words  # (w): messages delivered at the owner
+    known: Words  # (n, w): messages of this past addressed to each destination
+    cover: Words  # (n, w): known messages that causally precede another known message to the same destination
+    timeline: Int32s  # the owner's own events in their order, where the order is semantic; else 0
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class Timelines(NamedTuple):
     """For semantic order: the events of one process as a linked list, newest first. Entry 0 is the empty list."""
 
-    earlier: Array  # the list without its newest event, which the other fields describe
-    event: Array  # the send event sent or delivered, 0 for an internal event
-    delivery: Array  # 1 if the event is a delivery, else 0
-    depends: Array  # number of the event it depends on
-    length: Array  # number of events in the list
-    behind: Array  # (w): the messages whose send it depends on, its own included
-    hash: Array
-    table: Array
-    size: Array
+    earlier: Int32s  # the list without its newest event, which the other fields describe
+    event: Int32s  # the send event sent or delivered, 0 for an internal event
+    delivery: Int32s  # 1 if the event is a delivery, else 0
+    depends: Int32s  # number of the event it depends on
+    length: Int32s  # number of events in the list
+    behind: Words  # (w): the messages whose send it depends on, its own included
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class Sends(NamedTuple):
     """Send events: the sender's past, the destinations and the semantic dependency. Event 0 means none."""
 
-    past: Array
-    dests: Array  # number of the destination set
-    depends: Array  # -1 where the order is causal
-    earlier: Array  # messages that the sender sent before its last restart: models count from there
-    sender: Array
-    number: Array
-    before: Array  # (w): the messages that must precede it, whatever their destinations; all bits for causal order
-    known_as: Array  # its representative in causal pasts: itself, unless pasts are abstracted
-    kind_hash: Array  # hash of the details that pasts keep about it
-    level: Array  # (1): how much detail pasts keep: FULL or LIGHT of `abstraction_levels`
-    hash: Array
-    table: Array
-    kinds: Array  # like `table`, for representatives only
-    size: Array
+    past: Int32s
+    dests: Int32s  # number of the destination set
+    depends: Int32s  # -1 where the order is causal
+    earlier: Int32s  # messages that the sender sent before its last restart: models count from there
+    sender: Int32s
+    number: Int32s  # its position among the sends of its sender, from 1
+    before: Words  # (w): the messages that must precede it, whatever their destinations; all bits for causal order
+    known_as: Int32s  # its representative in causal pasts: itself, unless pasts are abstracted
+    kind_hash: Words  # hash of the details that pasts keep about it
+    level: Int32s  # (1): how much detail pasts keep: FULL or LIGHT of `abstraction_levels`
+    hash: Words
+    table: Int32s
+    kinds: Int32s  # like `table`, for representatives only
+    size: Int64s
 
 
 class HeldLists(NamedTuple):
     """Messages received and not delivered, as lists with the youngest event first. Entry 0 is the empty list."""
 
-    event: Array
-    rest: Array
-    hash: Array
-    table: Array
-    size: Array
+    event: Int32s  # the first item
+    rest: Int32s  # the list without it
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class LocalStates(NamedTuple):
     """Local states: a model state with a past, the messages held, and how many were sent before the last restart."""
 
-    model: Array  # number of the model's own state
-    past: Array
-    held: Array  # messages received and not delivered, in `HeldLists`
-    earlier: Array  # how many messages it had sent at its last restart
-    sent: Array  # how many messages this process has sent
-    sends: Array  # first of its send steps, one for each destination set; negative while not computed
-    internal: Array  # its first internal step, NONE, or UNKNOWN
-    fault: Array  # the step in which it crashes or restarts; NONE, or UNKNOWN
-    flags: Array  # properties that this local state violates
-    reached: Array  # whether the search entered it, rather than only computed a step to it
-    hash: Array
-    table: Array
-    size: Array
+    model: Int32s  # number of the model's own state
+    past: Int32s
+    held: Int32s  # messages received and not delivered, in `HeldLists`
+    earlier: Int32s  # how many messages it had sent at its last restart
+    sent: Int32s  # how many messages this process has sent
+    sends: Int32s  # first of its send steps, one for each destination set; negative while not computed
+    internal: Int32s  # its first internal step, NONE, or UNKNOWN
+    fault: Int32s  # the step in which it crashes or restarts; NONE, or UNKNOWN
+    flags: Int32s  # properties that this local state violates
+    reached: Bytes  # whether the search entered it, rather than only computed a step to it
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class Packets(NamedTuple):
     """Packets: a send event (0 for a signal) and the number of the model's own packet (`copy`). Packet 0 means none."""
 
-    event: Array
-    copy: Array
-    to: Array
-    slot: Array  # its message's bit in a mask; -1 for a signal
-    channel: Array  # sender * n + receiver
-    flags: Array  # properties that this packet violates
-    reached: Array  # whether the search put it in transit
-    hash: Array
-    table: Array
-    size: Array
+    event: Int32s
+    copy: Int32s
+    to: Int32s
+    slot: Int32s  # its message's bit in a mask; -1 for a signal
+    channel: Int32s  # sender * n + receiver
+    flags: Int32s  # properties that this packet violates
+    reached: Bytes  # whether the search put it in transit
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class LocalSteps(NamedTuple):
     """Local steps: the resulting local state, and the transmitted packets as a slice of the pool `local_packets`."""
 
-    next: Array
-    flags: Array  # properties that this step, its new local state or its new packets violate
-    alternative: Array  # the next alternative of the same action, -1 at the last
-    first: Array
-    length: Array
-    size: Array
+    next: Int32s  # the local state after the step
+    flags: Int32s  # properties that this step, its new local state or its new packets violate
+    alternative: Int32s  # the next alternative of the same action, -1 at the last
+    first: Int32s  # where its packets begin in `local_packets`
+    length: Int32s  # how many they are
+    size: Int64s
 
 
 class Pool(NamedTuple):
     """A growing list of integers. Other tables refer to slices of it."""
 
-    items: Array
-    size: Array
+    items: Int32s
+    size: Int64s
 
 
 class IntMap(NamedTuple):
     """An exact map from 64-bit keys (never 0) to 32-bit values."""
 
-    keys: Array
-    values: Array
-    size: Array
+    keys: Words  # open addressing; 0 marks a free slot
+    values: Int32s  # in the slot of its key
+    size: Int64s
 
 
 class JointStates(NamedTuple):
     """Combinations of the local states of all processes, each with its first joint step or NONE."""
 
-    locals: Array  # (n)
-    first: Array
-    hash: Array
-    table: Array
-    size: Array
+    locals: Int32s  # (n)
+    first: Int32s
+    hash: Words
+    table: Int32s
+    size: Int64s
 
 
 class JointSteps(NamedTuple):
     """Steps of all processes together: their new local states, and whether another alternative follows."""
 
-    next: Array  # (n)
-    more: Array
-    flags: Array
-    size: Array
+    next: Int32s  # (n)
+    more: Int32s
+    flags: Int32s
+    size: Int64s
 
 
 class CallResults(NamedTuple):
@@ -188,8 +202,8 @@ class CallResults(NamedTuple):
     (-1 where the order is causal); and its slices of the pools of transmitted copies and of delivered messages.
     """
 
-    rows: Array  # (RESULT_COLUMNS)
-    size: Array
+    rows: Int32s  # (RESULT_COLUMNS)
+    size: Int64s
 
 
 RESULT_COLUMNS = 7
@@ -200,11 +214,11 @@ class Messages(NamedTuple):
     """Messages as models identify them: sender index, number, and the number of the destination set (-1 if it is not
     among the sets that a process may choose)."""
 
-    sender: Array
-    number: Array
-    dests: Array
-    tag: Array  # see `incarnations.tag_of`
-    size: Array
+    sender: Int32s
+    number: Int32s
+    dests: Int32s
+    tag: Int32s  # see `incarnations.tag_of`
+    size: Int64s
 
 
 class FactMasks(NamedTuple):
@@ -213,19 +227,30 @@ class FactMasks(NamedTuple):
     `strange` is set if an assertion mentions a message or a process outside the bounds.
     """
 
-    asserted: Array  # (n, w)
-    strange: Array
-    size: Array
+    asserted: Words  # (n, w)
+    strange: Bytes
+    size: Int64s
 
 
 class StateStore(NamedTuple):
     """Visited state vectors (see `state_vectors`), each with the parent and the action that first reached it."""
 
-    row: Array
-    parent: Array
-    action: Array
-    table: Array  # high half of the state's hash, and its number + 1
-    size: Array
+    row: Int32s
+    parent: Int32s
+    action: Int32s
+    table: Words  # high half of the state's hash, and its number + 1
+    size: Int64s
+
+
+class StepRules(NamedTuple):
+    """The settings needed to build a local step."""
+
+    dest_bits: Words  # each destination set as a bit mask
+    per_process: int  # the most messages of one sender
+    judge_facts: bool  # whether to check Minimality
+    has_internal: bool
+    takes_own: bool  # a sender receives its own copy within the send
+    error: Int64s  # (2): the code (see `local_steps`) and the process of a model error; code 0 for none
 
 
 class SpaceTables(NamedTuple):
@@ -286,7 +311,7 @@ def reserve_hashed(struct: Any, extra: int) -> Any:
         struct = _reallocate(struct, capacity)
     reserve(struct, extra)
     rehash(table, struct.hash, int(struct.size[0]))
-    if not isinstance(struct, Sends) or struct.level[0] == 0:  # full pasts need no representatives
+    if not isinstance(struct, Sends) or struct.level[0] == 0:  # FULL pasts need no representatives
         return struct._replace(table=table)
     kinds = new_hash_index(needed)
     rehash_representatives(kinds, struct.kind_hash, struct.known_as, int(struct.size[0]))
@@ -315,7 +340,7 @@ def _reallocate(struct: Any, capacity: int) -> Any:
 
 
 @kernel
-def touch_pages(data):  # type: ignore[no-untyped-def]
+def touch_pages(data: Bytes) -> None:
     """Make the system provide the memory of an unused array of bytes, by writing to each page."""
     for place in range(0, len(data), PAGE_BYTES):
         data[place] = 0
@@ -333,7 +358,7 @@ def reserve_map(struct: IntMap, extra: int) -> IntMap:
 
 
 @kernel
-def mix(hash, value):  # type: ignore[no-untyped-def]
+def mix(hash: Word, value: Integer) -> Word:
     """Apply one round of a multiplicative 64-bit hash."""
     h = (hash ^ np.uint64(value)) * np.uint64(0x9E3779B97F4A7C15)
     h ^= h >> np.uint64(29)
@@ -342,17 +367,17 @@ def mix(hash, value):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def fold(hash, value):  # type: ignore[no-untyped-def]
+def fold(hash: Word, value: Integer) -> Word:
     """Add a 32-bit value to a hash, more cheaply than `mix`. The last round of a hash must be a `mix`."""
     return (hash + np.uint64(value)) * np.uint64(0x9E3779B97F4A7C15)
 
 
 @kernel
-def rehash(table, hashes, size):  # type: ignore[no-untyped-def]
+def rehash(table: Int32s, hashes: Words, size: int) -> None:
     """Insert all entries into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for entry in range(size):
-        prefetch(table, hashes[min(entry + 16, size - 1)] & mask)
+        prefetch(table, hashes[min(entry + REHASH_LOOKAHEAD, size - 1)] & mask)
         slot = hashes[entry] & mask
         while table[slot] != 0:
             slot = (slot + np.uint64(1)) & mask
@@ -360,7 +385,7 @@ def rehash(table, hashes, size):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def find_slot(keys, key):  # type: ignore[no-untyped-def]
+def find_slot(keys: Words, key: Word) -> Word:
     """Return the slot that holds `key`, or the free slot where it belongs."""
     mask = np.uint64(len(keys) - 1)
     slot = mix(np.uint64(0), key) & mask
@@ -370,7 +395,7 @@ def find_slot(keys, key):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def rehash_representatives(table, hashes, known_as, size):  # type: ignore[no-untyped-def]
+def rehash_representatives(table: Int32s, hashes: Words, known_as: Int32s, size: int) -> None:
     """Insert the send events that are their own representatives into an empty hash index."""
     mask = np.uint64(len(table) - 1)
     for entry in range(1, size):
@@ -382,7 +407,7 @@ def rehash_representatives(table, hashes, known_as, size):  # type: ignore[no-un
 
 
 @kernel
-def rehash_map(keys, values, old_keys, old_values):  # type: ignore[no-untyped-def]
+def rehash_map(keys: Words, values: Int32s, old_keys: Words, old_values: Int32s) -> None:
     """Insert all keys of an old map into an empty one."""
     for old in range(len(old_keys)):
         if old_keys[old] != np.uint64(0):
@@ -392,7 +417,7 @@ def rehash_map(keys, values, old_keys, old_values):  # type: ignore[no-untyped-d
 
 
 @kernel
-def pair_key(first, second):  # type: ignore[no-untyped-def]
+def pair_key(first: int, second: int) -> Word:
     """Pack two 31-bit numbers into one key, which is never 0."""
     return (np.uint64(first + 1) << np.uint64(32)) | np.uint64(second)
 
@@ -468,6 +493,7 @@ class Storage:
         self.packets = reserve_hashed(self.packets, steps * transmitted + 1)
         reserve(self.steps, steps)
         reserve(self.local_packets, steps * transmitted)
+        # A batch seldom adds more than three entries for each step, and preparing too many would waste memory.
         self._next_entries = [
             (table, slice(int(table.size[0]) + extra, int(table.size[0]) + extra + min(3 * steps, MAX_TOUCHED)))
             for table, extra in ((self.pasts, pasts), (self.locals, steps + 1))

@@ -19,9 +19,8 @@ from __future__ import annotations
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from ..explicit.abstraction_levels import FULL
-from ..explicit.causal_pasts import has_bit, is_delivered
+from ..explicit.causal_pasts import has_bit, is_addressed, is_delivered
 from ..explicit.enabled_actions import FIFO_DELIVERY
-from ..explicit.local_steps import is_addressed
 from ..explicit.tables import (
     IntMap,
     SpaceTables,

@@ -15,12 +15,13 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from precede.checker.search.explicit.enabled_actions import ScenarioMasks, SystemConfig
-from precede.checker.search.explicit.search import expansion_arguments
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.tables import (
     MAX_LOAD,
     Array,
     IntMap,
+    SpaceTables,
+    StepRules,
     Storage,
     find_slot,
     new_hash_index,
@@ -28,7 +29,7 @@ from precede.checker.search.explicit.tables import (
     rehash,
     reserve_map,
 )
-from precede.checker.support.native.arrays import Int32s, Int64s, Integers
+from precede.checker.support.native.arrays import Int32s, Integers, Words
 from precede.checker.support.native.kernels import kernel
 from precede.checker.support.version import TOOL
 from ..cluster_diagnostics import check_version
@@ -68,12 +69,13 @@ class Update(NamedTuple):
 
 class Setting(NamedTuple):
     """A worker's fixed configuration: the number of processes, the words per bit mask, the system's rules, the scenario
-    that restricts the runs (`script`), and the driver's version of precede (`tool`)."""
+    that restricts the runs (`script`), the rules of steps, and the driver's version of precede (`tool`)."""
 
     processes: int
     words: int
     system: SystemConfig
     script: ScenarioMasks
+    rules: StepRules
     tool: str = TOOL
 
 
@@ -125,6 +127,7 @@ class Replica(Storage):
         check_version(setting.tool)
         super().__init__(setting.processes, setting.words)
         self.processes, self.system, self.script = setting.processes, setting.system, setting.script
+        self.rules = setting.rules
         self.local_fingerprints = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
         self.packet_fingerprints = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
         self.reached = np.zeros(0, np.uint8), np.zeros(0, np.uint8)
@@ -160,10 +163,6 @@ class Replica(Storage):
         self.packet_fingerprints = _extend(self.packet_fingerprints, update.packet_fingerprints)
         self.applied += 1
 
-    def tables(self, worker: Any) -> tuple[Any, ...]:
-        """Return the arguments that all expansion kernels share, with the buffers of `worker`."""
-        return expansion_arguments(self, self, worker)
-
 
 class DriverContext:
     """Stands in for `worker.WorkerContext` when the driver processes a level itself."""
@@ -189,9 +188,10 @@ class DriverView:
         self.packets = space.packets._replace(reached=np.zeros_like(space.packets.reached))
         self.local_fingerprints, self.packet_fingerprints = fingerprints.locals, fingerprints.packets
 
-    def tables(self, worker: Any) -> tuple[Any, ...]:
-        """Return the arguments of the expansion kernels, like `Replica.tables`."""
-        return expansion_arguments(self.space, self, worker)
+    @property
+    def kernel_tables(self) -> SpaceTables:
+        """The tables for the expansion kernels, like `Replica.kernel_tables`."""
+        return self.space.kernel_tables._replace(locals=self.locals, packets=self.packets)
 
 
 def _extend(table: Fingerprints, more: Array) -> Fingerprints:
@@ -217,14 +217,14 @@ def write_or_resize(array: Array, begin: int, column: Array) -> None:
 
 
 @kernel
-def look_up_steps(keys: Int64s, values: Int32s, pairs: Integers, found: Int32s) -> None:
+def look_up_steps(keys: Words, values: Int32s, pairs: Integers, found: Int32s) -> None:
     """Write the first step of each (local state, packet) pair into `found`. Every pair must be in the map."""
     for index in range(len(pairs)):
         found[index] = values[find_slot(keys, pair_key(pairs[index, 0], pairs[index, 1]))]
 
 
 @kernel
-def insert_steps(keys: Int64s, values: Int32s, pairs: Integers, first_steps: Int32s) -> None:
+def insert_steps(keys: Words, values: Int32s, pairs: Integers, first_steps: Int32s) -> None:
     """Insert the first step of each (local state, packet) pair into a hash map that has enough capacity."""
     for index in range(len(pairs)):
         key = pair_key(pairs[index, 0], pairs[index, 1])

@@ -260,7 +260,8 @@ class SparkSearch(Search):
     def _worker_context(self) -> WorkerContext:
         if self._setting is None:
             space = self.space
-            self._setting = self.jobs.broadcast(Setting(space.processes, space.words, space.system, space.script))
+            setting = Setting(space.processes, space.words, space.system, space.script, space.rules)
+            self._setting = self.jobs.broadcast(setting)
         if self._unsent or not self._broadcasts:
             self._broadcast_update(self._unsent)
         return WorkerContext(self._run_id, self._setting, list(self._broadcasts), self._capacity())

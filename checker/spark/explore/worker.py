@@ -18,9 +18,10 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from precede.checker.search.explicit.enabled_actions import MissingSteps
-from precede.checker.search.explicit.search import BLOCK_SIZE, PROPERTY_BITS, ThreadBuffers
+from precede.checker.search.explicit.local_checks import PROPERTY_BITS
+from precede.checker.search.explicit.search import BLOCK_SIZE
 from precede.checker.search.explicit.state_vectors import FirstViolations, Scratch, Successors
-from precede.checker.search.explicit.successors import expand_states
+from precede.checker.search.explicit.successors import ThreadBuffers, expand_states
 from precede.checker.search.explicit.tables import Array
 from .fingerprints import fingerprint_states
 from .folder import ExplorationFolder
@@ -142,7 +143,7 @@ def _expand_block(rows: Array, order: Array, objects: Replica, worker: ThreadBuf
     for count in (c for field, c in worker.missing._asdict().items() if field.endswith(("count", "length"))):
         count[0] = 0
     worker.successors.size[0] = worker.found.mask[0] = 0
-    expand_states(rows, rows, (2 * order).astype(np.int32), 0, len(order), *objects.tables(worker))
+    expand_states(objects.kernel_tables, worker, rows, rows, (2 * order).astype(np.int32))
 
 
 def make_survey_task(context: WorkerContext) -> Callable[[Batches], Batches]:

@@ -21,7 +21,6 @@ import pytest
 from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit import reduced_search
-from precede.checker.search.explicit.enabled_actions import SystemConfig
 from tests.common.fixtures.random_problems import (
     FAULT_COMBINATIONS,
     draw_faulty_problem,
@@ -94,7 +93,7 @@ def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPat
 def without_faults(**faults: int) -> Any:
     """Return the kernel of the reduced search, changed so that it has no such deferred faults."""
     expand = reduced_search.expand_reduced
-    return lambda *arguments: expand(*(a._replace(**faults) if isinstance(a, SystemConfig) else a for a in arguments))
+    return lambda space, *others: expand(space._replace(system=space.system._replace(**faults)), *others)
 
 
 UNSOUND_REDUCTIONS = {
