@@ -15,6 +15,11 @@ MessageId = tuple[int, int]
 """(sender, number)."""
 
 
+def id_of(message: Message) -> MessageId:
+    """Return what identifies a message: its sender and its number."""
+    return message.sender, message.number
+
+
 class Sent(NamedTuple):
     """A sent message, with the causal past of its sender just before the send.
 

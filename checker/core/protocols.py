@@ -63,18 +63,23 @@ def messages_in(control: Any) -> tuple[Message, ...]:
         form = stack.pop()
         if isinstance(form, Message):
             found.append(form)
-        elif type(form) is tuple and form and type(form[0]) is Shape and issubclass(form[0].kind, Message):
+        elif _is_frozen_message(form):
             found.append(thaw(form))
         elif isinstance(form, tuple | frozenset):
             stack += form
     return deduplicate(filter(is_well_formed, found))
 
 
+def _is_frozen_message(form: Any) -> bool:
+    """Return whether a frozen value stands for an instance of a subclass of Message: its `Shape`, then its fields."""
+    return type(form) is tuple and bool(form) and type(form[0]) is Shape and issubclass(form[0].kind, Message)
+
+
 def is_well_formed(message: Any) -> bool:
     """Return whether a value is a `Message` with fields of the right types."""
     if not isinstance(message, Message) or not isinstance(message.dests, frozenset):
         return False
-    return all(isinstance(number, int) and 0 <= number < 2**31 for number in message[:2])
+    return all(isinstance(number, int) and 0 <= number < 2**31 for number in (message.sender, message.number))
 
 
 def find_hooks(model: Model) -> tuple[frozenset[str], dict[str, str]]:

@@ -22,6 +22,7 @@ from precede.checker.support.errors import ConfigurationError, UsageError
 from precede.checker.support.portable import current_memory, free_memory, release_memory, use_workers
 from precede.checker.support.progress import Progress, ProgressLine, counted, format_progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
+from precede.checker.support.verdicts import Verdict
 from .series import REPEAT_FACTOR, TIME_SHARE, OnProgress, Outcome, SearchSeries, SmallSearch, extrapolate_count
 
 FIRST_PAUSE = 6.0
@@ -42,18 +43,18 @@ def check_with_smaller_bounds(
     schedule = _Schedule(series, on_progress)
     outcome = check(schedule)
     result = outcome.result
-    if result.verdict != "incomplete" or result.stop_reason not in LIMIT_STOPS:
+    if result.verdict != Verdict.INCOMPLETE or result.stop_reason not in LIMIT_STOPS:
         return outcome
     schedule.finish(cast(Stopped, result.stopped))
     result = replace(result, completed=_find_completed(series))
     if series.failed_sends is not None:
         note = f"the check with --sends {series.failed_sends} ends in an error; run it to see which"
         result = replace(result, notes=(*result.notes, note))
-    violated = [small for small in series.searches if small.result.verdict == "violated"]
+    violated = [small for small in series.searches if small.result.verdict == Verdict.VIOLATED]
     if not violated:
         return _with_result(outcome, result)
-    small = max(violated, key=lambda small: sum(p.verdict == "violated" for p in small.result.properties))
-    found = {p.name: p for p in small.result.properties if p.verdict == "violated"}
+    small = max(violated, key=lambda small: sum(p.verdict == Verdict.VIOLATED for p in small.result.properties))
+    found = {p.name: p for p in small.result.properties if p.verdict == Verdict.VIOLATED}
     properties = tuple(replace(found[p.name], counts=p.counts) if p.name in found else p for p in result.properties)
     note = f"the violation was found by a search with {_describe_sends(small.result)}"
     result = replace(result, properties=properties, shortest=False, notes=(*result.notes, note))
@@ -164,7 +165,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
             for sends in range(1, series.max_sends + 1):
                 small = series.search(sends, series.engine, nested, on_progress)
                 result, sending = small.result, small.result.sending
-                if result.verdict == "violated":
+                if result.verdict == Verdict.VIOLATED:
                     return _with_result(small.outcome, replace(result, auto_stopped="a violation was found"))
                 if not small.is_finished and (last is None or is_interrupt(result.stopped)):
                     result = replace(result, completed=_find_completed(series), auto_stopped=result.stopped)
@@ -184,8 +185,10 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
         watch.finished = True
     assert last is not None
     result = replace(downgrade_single_send(last.result), auto_stopped=reason)
-    if result.verdict == "incomplete":
-        holding = (small.result for small in reversed(series.list_finished()[1:]) if small.result.verdict == "holds")
+    if result.verdict == Verdict.INCOMPLETE:
+        holding = (
+            small.result for small in reversed(series.list_finished()[1:]) if small.result.verdict == Verdict.HOLDS
+        )
         result = replace(result, completed=next(holding, None))
     return _with_result(last.outcome, result)
 
@@ -206,7 +209,7 @@ def _find_completed(series: SearchSeries[Any]) -> Result | None:
     """Return the result for the largest finished bound; of several, the one that leaves the least open."""
 
     def rank(result: Result) -> tuple[int, int]:
-        return result.bounds.sends, sum(p.verdict != "incomplete" for p in result.properties)
+        return result.bounds.sends, sum(p.verdict != Verdict.INCOMPLETE for p in result.properties)
 
     best = max((small.result for small in series.searches if small.is_finished), key=rank, default=None)
     return best and downgrade_single_send(best)

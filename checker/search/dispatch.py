@@ -22,6 +22,7 @@ from precede.checker.programs.model import as_program
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError, UsageError
 from precede.checker.support.stop_reason import StopReason, is_interrupt
+from precede.checker.support.verdicts import Verdict
 from .explicit.abstraction_levels import FULL
 from .explicit.explore import explore
 from .explicit.process_symmetry import require_symmetric_problem
@@ -137,7 +138,7 @@ def _search_short_runs_first(problem: Problem, on_progress: OnProgress, series: 
     first = _choose_engine_and_search(short, on_progress, series)
     if first.complete or (first.distinct_states or 0) < INITIAL_SEARCH_STATES:
         return first
-    if first.verdict == "violated":
+    if first.verdict == Verdict.VIOLATED:
         return replace(first, stopped=VIOLATION_FOUND)
     spent = first.seconds
     if may_guess(problem):
@@ -210,7 +211,7 @@ class _EngineRunner:
         self._account_for(result)
         if not search.symmetry or search.assume_symmetry:
             return result
-        if not result.complete and all(p.verdict != "holds" for p in result.properties):
+        if not result.complete and all(p.verdict != Verdict.HOLDS for p in result.properties):
             return result  # its counterexamples are real runs
         if self._verify_symmetry(problem):
             return self.with_totals(replace(result, symmetry="verified"))
@@ -335,7 +336,9 @@ def _is_small_problem(problem: Problem, engines: _EngineRunner) -> bool:
         if result.stop_reason is StopReason.STATE_LIMIT:
             return False
         counts.append(log(result.distinct_states or 1))
-    return counts[1] + (counts[1] - counts[0]) * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
+    with_one, with_two = counts
+    growth = with_two - with_one  # the counts are logarithms: each further send is taken to multiply the states alike
+    return with_two + growth * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
 
 
 def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
@@ -353,7 +356,9 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
             if count >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
                 histories = engines.run_trial(sends, "histories", count).result
                 verdicts = zip(histories.properties, trial.result.properties, strict=True)
-                left_open = {h.name for h, s in verdicts if h.verdict == "incomplete" and s.verdict != "violated"}
+                left_open = {
+                    h.name for h, s in verdicts if h.verdict == Verdict.INCOMPLETE and s.verdict != Verdict.VIOLATED
+                }
                 return histories.stopped is None and not left_open & names and histories.effort < count
     return False
 
@@ -367,7 +372,7 @@ def _run_histories_then_states(problem: Problem, engines: _EngineRunner, shorter
         calls.forget_marks()
         states = search_states(problem, engines.run_states)
         return replace(states, notes=(*states.notes, Detail(CALLED_IN_NO_RUN)))
-    undecided = [p.name for p in result.properties if p.verdict == "incomplete" and not p.empty]
+    undecided = [p.name for p in result.properties if p.verdict == Verdict.INCOMPLETE and not p.empty]
     if result.stop_reason not in (None, StopReason.UNBOUNDED_HISTORY) or not undecided:
         return result
     calls.forget_marks()  # the histories engine may have counted calls that no run makes
@@ -386,8 +391,8 @@ def _merge_results(histories: Result, states: Result) -> Result:
     return replace(
         histories,
         properties=properties,
-        complete=all(p.verdict != "incomplete" or p.empty for p in properties),
-        stopped=states.stopped if any(p.verdict == "incomplete" for p in properties) else None,
+        complete=all(p.verdict != Verdict.INCOMPLETE or p.empty for p in properties),
+        stopped=states.stopped if any(p.verdict == Verdict.INCOMPLETE for p in properties) else None,
         shortest=histories.shortest and (states.shortest or not states.reduced),
         notes=(*histories.notes, Detail(f"{', '.join(by_name)}: checked on global states (engine states)")),
         **{name: getattr(states, name) for name in counts},

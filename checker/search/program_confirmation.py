@@ -21,6 +21,7 @@ from precede.checker.programs import control
 from precede.checker.programs.failures import ProgramError
 from precede.checker.programs.model import Program
 from precede.checker.programs.nodes import Node, describe_jumps
+from precede.checker.support.verdicts import Verdict
 
 MERGED_STATES_NOTE = (
     'states with the same "state" were counted as one: the verdict is right only if that is all the program keeps'
@@ -52,7 +53,7 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
     ends: list[Node] = []
     properties = tuple(_confirm_property(found, problem, program, ends) for found in result.properties)
     answers = program.answers
-    if ends or (result.verdict == "holds" and answers.is_rechecked):
+    if ends or (result.verdict == Verdict.HOLDS and answers.is_rechecked):
         answers.recheck_determinism(ends)
     notes: list[str] = [
         Detail(
@@ -78,7 +79,9 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
             f"the program reads the clock, which at each process jumped ahead at most {times} (--timers), by a year "
             "or, where that changed the step, by 3 s, 90 s or 2 hours; otherwise it moved 10 ms with each input"
         )
-    notes += [RANDOM_NOTE] * (control.RANDOM in answers.remarks) + _texts(answers.remarks, control.NOTE)
+    if control.RANDOM in answers.remarks:
+        notes.append(RANDOM_NOTE)
+    notes += _texts(answers.remarks, control.NOTE)
     if [found.verdict for found in properties] != [found.verdict for found in result.properties]:
         result = replace(result, complete=False, stopped=None)
     result = replace(result, properties=properties, notes=(*result.notes, *notes))
@@ -100,8 +103,8 @@ def _qualify_by_control(result: Result, remarks: set[str]) -> Result:
     properties = result.properties
     if reason := "; ".join(_texts(remarks, control.INCOMPLETE)):
         properties = tuple(
-            PropertyResult(found.name, "incomplete", note=reason, empty=True)
-            if found.verdict == "holds" or (found.verdict == "violated" and found.name in LIVENESS)
+            PropertyResult(found.name, Verdict.INCOMPLETE, note=reason, empty=True, evaluated=found.evaluated)
+            if found.verdict == Verdict.HOLDS or (found.verdict == Verdict.VIOLATED and found.name in LIVENESS)
             else found
             for found in properties
         )
@@ -152,7 +155,7 @@ def _confirm_property(outcome: PropertyResult, problem: Problem, program: Progra
             f"after {len(counterexample.schedule)} steps a message is undelivered and only the timer of process "
             f"{stopped[0]} could help, which --timers {program.timers} does not let fire again; allow more"
         )
-        return PropertyResult(outcome.name, "incomplete", note=note)
+        return PropertyResult(outcome.name, Verdict.INCOMPLETE, note=note, evaluated=outcome.evaluated)
     if program.merge_states:
         raise ProgramError(INCOMPLETE_STATE_ERROR.format(outcome.name))
     return outcome

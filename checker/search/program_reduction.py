@@ -30,6 +30,7 @@ from precede.checker.programs.nodes import Node
 from precede.checker.support.clock import search_time
 from precede.checker.support.errors import ModelError
 from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
+from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
 from .explicit.input_sequences import EndlessInputs, find_input_sequences
 from .explicit.reduced_search import NOTHING_REDUCED
@@ -115,7 +116,7 @@ class Guesser:
             return _leave_open(result, stopped, real)
         if result.stop_reason in UNREPEATABLE_STOPS:
             return _leave_open(result, result.stopped, [])
-        if not result.complete or result.verdict == "violated" or control.CLOCK in model.answers.remarks:
+        if not result.complete or result.verdict == Verdict.VIOLATED or control.CLOCK in model.answers.remarks:
             return None
         with LimitMonitor(self._limits(), self._on_progress) as watch:
             sequences = None
@@ -157,7 +158,8 @@ class Guesser:
         automata: dict[Node, Continuations] = {
             model.start(p + 1, bounds.processes): find_input_sequences(space, p, watch) for p in range(bounds.processes)
         }
-        sequences, longest = (sum(counts) for counts in zip(*(each[1:] for each in automata.values()), strict=True))
+        sequences = sum(automaton.sequences for automaton in automata.values())
+        longest = sum(automaton.longest for automaton in automata.values())
         if sequences > MANY_SEQUENCES and not watch.limits.is_nested:
             warnings.warn(
                 f"no violation among the states that seem alike; testing that they are takes {sequences:,} sequences "
@@ -167,7 +169,8 @@ class Guesser:
         watch.limits = replace(watch.limits, states=None)
         answers.close()
         # bulk mode is faster, but cannot tell which step has read the clock or drawn a random number
-        for is_bulk in (True, False)[answers.remarks != {control.CONTROLLED} or not answers.has_stamps :]:
+        may_use_bulk = answers.remarks == {control.CONTROLLED} and answers.has_stamps
+        for is_bulk in (True, False) if may_use_bulk else (False,):
             remarks: set[str] = set() if is_bulk else answers.remarks
             difference = find_difference(
                 chain.from_iterable(list_chunks(*each, answers.has_stamps) for each in automata.items()),
@@ -181,11 +184,12 @@ class Guesser:
             if remarks <= {control.CONTROLLED}:
                 break
         if difference:
-            model.keep_exact(difference[0], (node.event for node in difference[1:]))
+            root, *path = difference
+            model.keep_exact(root, (node.event for node in path))
         return None if difference or control.CLOCK in answers.remarks else sequences
 
 
 def _leave_open(result: Result, stopped: str | None, violations: list[PropertyResult]) -> Result:
     """Return the result of a guess that was not tested: all properties but the real `violations` are incomplete."""
-    properties = tuple(p if p in violations else PropertyResult(p.name, "incomplete") for p in result.properties)
+    properties = tuple(p if p in violations else PropertyResult(p.name, Verdict.INCOMPLETE) for p in result.properties)
     return replace(result, properties=properties, complete=False, exhaustive=False, stopped=stopped, shortest=False)

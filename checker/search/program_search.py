@@ -12,6 +12,7 @@ from precede.checker.core.properties import NO_FAILURE_PROPERTY, property_name
 from precede.checker.core.result import JointEvent, PropertyResult, Result
 from precede.checker.programs import Program, ProgramError
 from precede.checker.programs.slow_timers import SlowTimerProgram
+from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
 from .outcome import CheckOutcome
 from .program_confirmation import confirm_program_result
@@ -54,17 +55,17 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
         failing = replace(problem, properties=(NO_FAILURE_PROPERTY,))
         try:
             result = _search_slow_timers_first(failing, program, search_states)
-            if result.verdict == "violated":
+            if result.verdict == Verdict.VIOLATED:
                 error.report = CheckOutcome(failing, confirm_program_result(result, failing, program), verbose=False)
                 _ = error.trace  # recording it needs the program
         except ProgramError as other:
             raise (other if other.is_unknown_message or error.is_guessed else error) from None
-        if error.is_guessed and result.verdict == "incomplete":
-            properties = tuple(PropertyResult(property_name(item), "incomplete") for item in problem.properties)
+        if error.is_guessed and result.verdict == Verdict.INCOMPLETE:
+            properties = tuple(PropertyResult(property_name(item), Verdict.INCOMPLETE) for item in problem.properties)
             result = replace(result, properties=properties, complete=False, exhaustive=False)
             result = replace(result, notes=(*result.notes, UNCONFIRMED_FAILURE.format(error)))
             return confirm_program_result(result, problem, program)
-        if result.verdict != "holds" or result.restriction:
+        if result.verdict != Verdict.HOLDS or result.restriction:
             raise
     # no run leads to the failure: an engine may try inputs that the channels rule out
     return confirm_program_result(_search_slow_timers_first(problem, program, search), problem, program)
@@ -83,16 +84,18 @@ def _search_slow_timers_first(problem: Problem, program: Program, search: Search
     if not program.answers.sets_timers:
         return slow
     slow = replace(slow, restriction=SLOW_TIMERS, shortest=False)
-    if slow.stopped and slow.verdict != "violated":
+    if slow.stopped and slow.verdict != Verdict.VIOLATED:
         return slow
     full = search(replace(problem, limits=replace(limits, states=ANY_TIMER_STATES, spent=slow.seconds)))
     if full.complete or any(p.witness and p.name != "Delivery" for p in full.properties):
         return replace(full, seconds=slow.seconds + full.seconds)
-    if full.verdict == "violated" and slow.verdict != "violated":  # unless it is stuck only by the bound on timers
+    if (
+        full.verdict == Verdict.VIOLATED and slow.verdict != Verdict.VIOLATED
+    ):  # unless it is stuck only by the bound on timers
         confirmed = confirm_program_result(full, problem, program)
-        if confirmed.verdict == "violated":
+        if confirmed.verdict == Verdict.VIOLATED:
             return full
-    caveats = () if slow.verdict == "violated" else (SLOW_TIMERS_WARNING,)
+    caveats = () if slow.verdict == Verdict.VIOLATED else (SLOW_TIMERS_WARNING,)
     return replace(slow, seconds=slow.seconds + full.seconds, caveats=caveats)
 
 

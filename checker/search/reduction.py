@@ -14,6 +14,7 @@ from precede.checker.core.problem import AUTO_SEARCH, Problem, SearchOptions
 from precede.checker.core.properties import property_name
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.support.stop_reason import StopReason
+from precede.checker.support.verdicts import Verdict
 from .explicit.reduced_search import NOTHING_REDUCED, allows_reduction
 
 RunStates = Callable[[Problem, int | None], Result]
@@ -56,23 +57,24 @@ def search_states(problem: Problem, run: RunStates, first: Result | None = None)
 
 def complete_reduced_result(problem: Problem, run: RunStates, reduced: Result) -> Result:
     """Search without reduction for shortest counterexamples, and for Delivery if a fair cycle may violate it."""
-    violated = {p.name for p in reduced.properties if p.verdict == "violated"}
+    violated = {p.name for p in reduced.properties if p.verdict == Verdict.VIOLATED}
     has_cycles = reduced.exhaustive and not reduced.complete and reduced.stop_reason is StopReason.OTHER
     if not has_cycles and (not violated or reduced.stop_reason not in (None, StopReason.OTHER)):
         return replace(reduced, shortest=not violated)
     names = violated | {"Delivery"} if has_cycles else violated
     full = run(_with_properties(problem, names), None if has_cycles else SHORTENING_STATES)
-    found = {p.name: p for p in full.properties if p.verdict == "violated" or p.name not in violated}
+    found = {p.name: p for p in full.properties if p.verdict == Verdict.VIOLATED or p.name not in violated}
     properties = tuple(_take_shorter(p, found[p.name]) if p.name in found else p for p in reduced.properties)
     result = replace(reduced, properties=properties, shortest=full.shortest and violated <= found.keys())
     if not has_cycles:
         return result
-    is_decided = found["Delivery"].verdict != "incomplete" or found["Delivery"].empty
+    is_decided = found["Delivery"].verdict != Verdict.INCOMPLETE or found["Delivery"].empty
     return replace(result, complete=is_decided, stopped=None if is_decided else full.stopped)
 
 
 def _take_shorter(reduced: PropertyResult, full: PropertyResult) -> PropertyResult:
     """Return the full search's result. The counts of Minimality, and any further parts, are those of the other."""
+    # The note of Minimality names each violated part with the length of its run, such as "(3 steps)".
     has_more_parts = reduced.note.count(" steps)") > full.note.count(" steps)")
     return replace(full, counts=reduced.counts, note=reduced.note if has_more_parts else full.note)
 
@@ -87,7 +89,7 @@ def without_violated(problem: Problem, first: Result) -> Problem:
     Minimality stays, since its result also counts all states and packets that violate it.
     """
     return _with_properties(
-        problem, [p.name for p in first.properties if p.verdict != "violated" or p.name == "Minimality"]
+        problem, [p.name for p in first.properties if p.verdict != Verdict.VIOLATED or p.name == "Minimality"]
     )
 
 
@@ -95,6 +97,8 @@ def merge_violations(first: Result, later: Result) -> Result:
     """Return `later`, adding the violations from `first` that the later search did not look for or reach."""
     by_name = {p.name: p for p in later.properties}
     for item in first.properties:
-        if item.verdict == "violated" and (item.name not in by_name or by_name[item.name].verdict != "violated"):
+        if item.verdict == Verdict.VIOLATED and (
+            item.name not in by_name or by_name[item.name].verdict != Verdict.VIOLATED
+        ):
             by_name[item.name] = item
     return replace(later, properties=tuple(by_name[p.name] for p in first.properties))

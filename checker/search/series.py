@@ -6,6 +6,7 @@ The choice of an engine, the estimate, the largest completed bound and `--sends 
 from __future__ import annotations
 
 import gc
+import itertools
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -127,7 +128,7 @@ class SearchSeries(Generic[Outcome]):
     def list_finished(self, engine: str = "") -> list[SmallSearch[Outcome]]:
         """Return the finished searches with 1, 2, ... sends in which `engine`, or any engine, took part."""
         found = {s.sends: s for s in self.searches if s.is_finished and (not engine or engine in s.peaks)}
-        return [found[sends] for sends in range(1, min(set(range(1, len(found) + 2)) - found.keys()))]
+        return [found[sends] for sends in itertools.takewhile(found.__contains__, itertools.count(1))]
 
     def extend(
         self, seconds: float, engine: str, is_worth: Callable[[int, float], bool], on_progress: OnProgress = None

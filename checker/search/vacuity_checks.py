@@ -19,6 +19,7 @@ from precede.checker.core.result import Result, SendingReport
 from precede.checker.core.scenario import Scenario
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY, is_interrupt
+from precede.checker.support.verdicts import Verdict
 from .explicit.breadth_first import BreadthFirstSearch
 from .explicit.depth_first import DepthFirstSearch
 from .explicit.explore import build_counterexample, build_lasso_result
@@ -40,7 +41,7 @@ OnProgress = Callable[[Progress], None] | None
 
 def downgrade_unfinished_scenario(problem: Problem, result: Result, on_progress: OnProgress = None) -> Result:
     """Return the result with each `holds` changed to `incomplete` if no run finishes the problem's scenario."""
-    if problem.scenario is None or all(p.verdict != "holds" for p in result.properties):
+    if problem.scenario is None or all(p.verdict != Verdict.HOLDS for p in result.properties):
         return result
     with problem.calls.marks_apart(), _new_monitor(problem, result, None, on_progress) as watch:
         reason = explain_unfinished_scenario(problem.calls, problem.bounds, problem.scenario, watch)
@@ -48,7 +49,7 @@ def downgrade_unfinished_scenario(problem: Problem, result: Result, on_progress:
     if reason is None:
         return result
     properties = tuple(
-        replace(p, verdict="incomplete", note=reason, empty=True) if p.verdict == "holds" or p.empty else p
+        replace(p, verdict=Verdict.INCOMPLETE, note=reason, empty=True) if p.verdict == Verdict.HOLDS or p.empty else p
         for p in result.properties
     )
     stopped = result.stopped or watch.reason
@@ -61,12 +62,14 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
     The result of a search that ended early is returned unchanged.
     """
     calls, bounds = problem.calls, problem.bounds
-    has_walked = result.search == "random" and result.verdict != "violated" and result.refuses_sends
+    has_walked = result.search == "random" and result.verdict != Verdict.VIOLATED and result.refuses_sends
     if not (result.exhaustive or has_walked) or is_interrupt(result.stopped):
         return result
     senders = len(frozenset().union(*bounds.groups)) or bounds.processes
     allowed = bounds.sends if problem.scenario else min(bounds.sends, senders * bounds.per_process)
-    if not result.refuses_sends and (problem.scenario is None or any(p.verdict == "holds" for p in result.properties)):
+    if not result.refuses_sends and (
+        problem.scenario is None or any(p.verdict == Verdict.HOLDS for p in result.properties)
+    ):
         return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
     stored = result.distinct_states if result.engine != "spark" and result.omission_probability is None else None
     stored = (stored or 0) * (REDUCTION_FACTOR if result.reduced else 1)

@@ -64,6 +64,12 @@ def test_a_property_that_was_written_for_messages_skips_signals(function: Any, w
     assert why in found["note"] and "let the property handle a Signal" in found["note"]
 
 
+def test_the_directed_search_counts_the_signals_that_it_skips() -> None:
+    result = check(ONLY_SIGNALS, processes=2, sends=1, property=reads_message, search="directed", runs=5)
+    found = result.as_json()["properties"]["reads_message"]
+    assert (found["evaluated"], found["skipped"]) == (0, 5) and "could not be applied to 5 signals" in str(result)
+
+
 def test_a_property_that_tells_signals_apart_is_applied_to_both() -> None:
     def both(packet: Any, expected: str = "next") -> bool:
         return packet.control == expected if isinstance(packet, Signal) else packet.message.number == 1

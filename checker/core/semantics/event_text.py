@@ -10,13 +10,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from precede.models import Message
-from ..causal_past import MessageId
+from ..causal_past import MessageId, id_of
 from ..result import Event, FaultEvent, InternalEvent, ReceiveEvent, SendEvent
 
 
 def format_message_id(message: MessageId) -> str:
     """Format a message id: "1.2" is the second message of process 1."""
-    return f"{message[0]}.{message[1]}"
+    sender, number = message
+    return f"{sender}.{number}"
 
 
 def format_message_or_signal(message: MessageId | None) -> str:
@@ -77,7 +78,7 @@ def describe(event: Event, message: Message | None = None, called: str = "", nam
     if called and isinstance(event, SendEvent | ReceiveEvent):  # a program's clock jumps
         return f"{describe(event, message, '', names)}, {called}"
     if isinstance(event, SendEvent):
-        number = f" {names.message(message[:2])}" if message else ""
+        number = f" {names.message(id_of(message))}" if message else ""
         return f"send{number} to {','.join(map(names.place, sorted(event.dests)))}"
     if isinstance(event, ReceiveEvent):
         return f"receive {_describe_packet(event.message, event.sender, names)} at {names.place(event.process)}"
@@ -86,7 +87,7 @@ def describe(event: Event, message: Message | None = None, called: str = "", nam
     if isinstance(event, FaultEvent):
         if event.kind in ("crash", "restart"):
             return f"{event.kind} {names.process(event.process)}{' while it transmits' if event.place else ''}"
-        packet = _describe_packet(message[:2] if message else None, event.sender, names)
+        packet = _describe_packet(id_of(message) if message else None, event.sender, names)
         return f"{event.kind} {packet} to {names.place(event.process)}"
     return f"all processes: {called or 'joint step'}"
 

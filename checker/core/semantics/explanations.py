@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Any
 
 from precede.models import Message, Packet, Signal
-from ..causal_past import MessageId, Past, required_on_copy
+from ..causal_past import MessageId, Past, id_of, required_on_copy
 from ..external import ProgramState, excerpt
 from ..model_calls.values import named_fields, stable_repr
 from ..properties import NO_FAILURE_PROPERTY, PARAMETERS_BY_KIND, UserProperty, decode_program_value, property_name
@@ -53,9 +54,9 @@ def explain_user_violation(item: UserProperty, values: Mapping[str, Any]) -> str
 
 def _format_value(value: Any) -> str:
     if isinstance(value, Message):
-        return format_message_id(value[:2])
+        return format_message_id(id_of(value))
     if isinstance(value, Packet | Signal):
-        what = format_message_id(value.message[:2]) if isinstance(value, Packet) else "a signal"
+        what = format_message_id(id_of(value.message)) if isinstance(value, Packet) else "a signal"
         return f"{what} from {value.sender} to {value.to} with {_format_value(value.control)}"
     if isinstance(value, Past):
         sent = ", ".join(map(format_message_id, sorted(each.id for each in value.sent)))
@@ -114,15 +115,22 @@ def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Cou
     steps = len(schedule) - stem
     text = f"the last {'step' if steps == 1 else f'{steps} steps'} can go on for ever, fairly, and"
     if property == "SendProgress":
-        text = f"the algorithm takes steps for ever, but {_describe_refused_send(run, *loop.refused[0])}"
-        return Counterexample(schedule, text, loop.refused[0][0], loop=stem)
+        sender, dests = loop.refused[0]
+        text = f"the algorithm takes steps for ever, but {_describe_refused_send(run, sender, dests)}"
+        return Counterexample(schedule, text, sender, loop=stem)
     if property == "Agreement" and (disagreement := find_disagreement(run.deliveries, run.down)):
-        has, lacks, message = disagreement.has, disagreement.lacks, disagreement.message[:2]
+        has, lacks, message = disagreement.has, disagreement.lacks, id_of(disagreement.message)
         text += f" process {lacks} never delivers {format_message_id(message)}, which process {has} has delivered"
         return Counterexample(schedule, text, lacks, message, loop=stem)
-    rest = run.undelivered()
-    listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in rest)
-    return Counterexample(schedule, f"{text} these are never delivered: {listed}", rest[0][1], rest[0][0], loop=stem)
+    return replace(_explain_undelivered(run, schedule, f"{text} these are never delivered"), loop=stem)
+
+
+def _explain_undelivered(run: Run, schedule: Schedule, heading: str) -> Counterexample:
+    """Return the run with `heading` and a list of the undelivered copies. It blames the first of them."""
+    copies = run.undelivered()
+    listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in copies)
+    message, to = copies[0]
+    return Counterexample(schedule, f"{heading}: {listed}", to, message)
 
 
 def _describe_refused_send(run: Run, process: int, dests: frozenset[int]) -> str:
@@ -146,23 +154,24 @@ def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTak
     if property == "CausalOrder":
         return _explain_early_delivery(run, schedule, last)
     if property == "TotalOrder" and (inverted := find_inversion(run.deliveries, run.simultaneous)):
-        p, q, first, second = inverted.one, inverted.other, inverted.first[:2], inverted.second[:2]
+        p, q, first, second = inverted.one, inverted.other, id_of(inverted.first), id_of(inverted.second)
         if schedule and getattr(schedule[-1], "process", None) == p:
             p, q, first, second = q, p, second, first
         a, b = format_message_id(first), format_message_id(second)
         text = f"process {p} delivers {a} before {b}, but process {q} delivers {b} before {a}"
         return Counterexample(schedule, text, q, first)
     if property == "SendProgress" and (refused := refused_sends(run)):
-        text = f"the system is quiescent, and {_describe_refused_send(run, *refused[0])}"
-        return Counterexample(schedule, text, refused[0][0])
+        sender, dests = refused[0]
+        text = f"the system is quiescent, and {_describe_refused_send(run, sender, dests)}"
+        return Counterexample(schedule, text, sender)
     if property == "Agreement" and (disagreement := find_disagreement(run.deliveries, run.down)):
-        has, lacks, message = disagreement.has, disagreement.lacks, disagreement.message[:2]
+        has, lacks, message = disagreement.has, disagreement.lacks, id_of(disagreement.message)
         text = f"process {has} has delivered {format_message_id(message)}, but process {lacks} has not"
         return Counterexample(schedule, f"nothing can happen any more; {text}", lacks, message)
     if property == "Integrity" and (stray := explain_stray_delivery(schedule, list(run.pasts.values()))):
         return stray
     if property == "Integrity" and last is not None and run.calls.program:
-        twice, p = next((m[:2], p) for m, p in last.deliveries if run.deliveries[p - 1].count(m) > 1)
+        twice, p = next((id_of(m), p) for m, p in last.deliveries if run.deliveries[p - 1].count(m) > 1)
         return Counterexample(schedule, f"process {p} delivers {format_message_id(twice)} a second time", p, twice)
     if property == "Integrity":
         process = getattr(schedule[-1], "process", None)
@@ -174,10 +183,7 @@ def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTak
         text = f"process {p} holds {name} back although every message to it that must precede {name} is delivered"
         return Counterexample(schedule, f"{text} there", p, message)
     if property == "Delivery":
-        pending = run.undelivered()
-        listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in pending)
-        text = f"nothing can happen any more, and these are not delivered: {listed}"
-        return Counterexample(schedule, text, pending[0][1], pending[0][0])
+        return _explain_undelivered(run, schedule, "nothing can happen any more, and these are not delivered")
     if property == "Minimality":
         return _explain_minimality(run, schedule)
     acting = getattr(schedule[-1], "process", None) if schedule else None
@@ -203,7 +209,7 @@ def _explain_early_delivery(run: Run, schedule: Schedule, last: StepTaken | None
         delivered = [(event.process, event.message)]
     for p, message in delivered:
         sent = next(s for s in run.pasts[p].sent if s.id == message)
-        order = [each[:2] for each in run.deliveries[p - 1]]
+        order = [id_of(each) for each in run.deliveries[p - 1]]
         missing = (sent.must_precede() & sent.past.to(p)) - set(order[: order.index(message)])
         if missing:
             first = min(missing)

@@ -98,7 +98,8 @@ class LocalState(NamedTuple):
     @property
     def key(self) -> tuple[object, ...]:
         """A hashable value that is equal for identical process states only; `stored` and `last` do not count."""
-        return freeze_snapshot(self.state), *self[1:6], freeze_snapshot(self.survivor)
+        state, survivor = freeze_snapshot(self.state), freeze_snapshot(self.survivor)
+        return state, self.past, self.held, self.sent, self.earlier, self.down, survivor
 
     def after_crash(self, survivor: State = None) -> LocalState:
         """Return the process after a crash. Without a `survivor` it loses its state and all undelivered messages."""
@@ -239,6 +240,8 @@ def _choose_send(candidates: list[Sent], current: Sent | None, held: frozenset[S
     arrived = {sent.id for sent in held}
 
     def rank(sent: Sent) -> tuple[int, int]:
+        """Prefer, in this order: the oldest undelivered send that has arrived; the send at hand, although it is
+        delivered; the oldest undelivered one in the causal past; the newest delivered one."""
         if (sent.id, at) in past.delivered:
             return 1 if sent is current else 3, -sent.message.number
         return 0 if sent is current or sent.id in arrived else 2, sent.message.number

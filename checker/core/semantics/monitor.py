@@ -7,6 +7,7 @@ send. A user property is evaluated on states, packets, steps or global states, a
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -39,6 +40,10 @@ class Monitor:
         self._user_properties = tuple(p for p in properties if isinstance(p, UserProperty))
         self.refused: dict[str, Mapping[str, Any]] = {}
         """For each violated user property, the latest arguments for which it returned False."""
+        self.evaluated: Counter[str] = Counter()
+        """For each user property, how often it has given a verdict."""
+        self.skipped: Counter[str] = Counter()
+        """For each user property of packets, how often it has skipped a signal."""
 
     def wrong_at_start(self, run: Run) -> frozenset[str]:
         """Return the names of the properties that the initial state violates."""
@@ -95,7 +100,12 @@ class Monitor:
         for signal in (transit.packet for transit in step.transmitted if transit.sent is None):
             values = {"model": run.calls.model, "packet": signal, "past": run.locals[signal.sender].past}
             for item in self._user_properties:
-                if item.covers_signals and judge_signal(item, values).is_violated:
+                if not item.covers_signals:
+                    continue
+                verdict = judge_signal(item, values)
+                counts = self.skipped if verdict.skipped else self.evaluated
+                counts[item.name] += 1
+                if verdict.is_violated:
                     self.refused[item.name] = values
                     yield item.name
 
@@ -129,6 +139,7 @@ class Monitor:
 
     def _evaluate(self, item: UserProperty, values: Mapping[str, object]) -> bool:
         holds = item.judge(**{name: value for name, value in values.items() if name in item.needs})
+        self.evaluated[item.name] += 1
         if not holds:
             self.refused[item.name] = values
         return holds

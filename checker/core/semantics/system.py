@@ -234,7 +234,7 @@ class System:
         if self.bounds.cuts_sends:
             sent = {s for local in self.locals.values() if not local.down for s in local.past.sent}
         copies = {(s.id, d) for s in sent for d in s.message.dests if not self.locals[d].down}
-        return tuple(sorted(copy for copy in copies if copy not in self.locals[copy[1]].past.delivered))
+        return tuple(sorted((id, to) for id, to in copies if (id, to) not in self.locals[to].past.delivered))
 
     def offers(self, transit: Transit) -> int:
         """Count the model's alternatives for receiving a packet, ignoring channel and scenario; 0 if it must wait."""
@@ -247,7 +247,8 @@ class System:
     def send_alternatives(self, process: int, dests: frozenset[int]) -> Sequence[int]:
         """Return the numbers of the alternatives of a send, ignoring bounds and scenario."""
         if self.bounds.channel == "rendezvous" and not self.locals[process].down:
-            return list(self._rendezvous_outcomes(process, dests)[0])
+            combinations, _ = self._rendezvous_outcomes(process, dests)
+            return list(combinations)
         return range(self.ways_to_send(process, dests))
 
     def receivable(self, transit: Transit) -> bool:

@@ -107,7 +107,7 @@ def is_violated_in_state(run: Run, property: str) -> bool | None:
 
 def refused_sends(run: Run) -> list[tuple[int, frozenset[int]]]:
     """Return (process, destinations) for each send that bounds and scenario allow, but that is not enabled."""
-    enabled = {event[:2] for event in run.enabled_sends()}
+    enabled = {(event.process, event.dests) for event in run.enabled_sends() if isinstance(event, SendEvent)}
     sends = ((p, dests) for p in run.processes for dests in run.candidate_dests(p))
     return [send for send in sends if send not in enabled and not run._why_not_send(*send)]
 

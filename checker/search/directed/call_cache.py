@@ -38,5 +38,6 @@ class CachedCalls(ModelCalls):
             if len(self._cache) >= MAX_CACHED_CALLS:
                 self._cache.clear()
             known = self._cache[key] = answer, (method, bytes(self._marks))
-        self.covered.add(known[1])
-        return known[0]
+        answer, coverage = known
+        self.covered.add(coverage)
+        return answer

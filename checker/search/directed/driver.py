@@ -20,8 +20,9 @@ from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
 from precede.checker.programs import Program
 from precede.checker.render.report import arrange_report, describe_bounds, format_table
 from precede.checker.render.run_report import counterexample_lines
-from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED
 from precede.checker.support.formats import SEEK
+from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict, verdict_exit_code, violation_exit_code
 from ..explicit import Limits
 from .minimization import record_found_run
 from .search import Discovery, GuidedSearch, SearchStatistics
@@ -51,15 +52,13 @@ class SeekResult(JobResult):
 
     @property
     def verdict(self) -> str:
-        """The string "violated" or "incomplete"."""
-        return "violated" if self.violations else "incomplete"
+        """Either "violated" or "incomplete"."""
+        return Verdict.VIOLATED if self.violations else Verdict.INCOMPLETE
 
     @property
     def exit_code(self) -> int:
         """The exit code, with the same meaning as in `precede check`."""
-        if not self.violations:
-            return INCOMPLETE
-        return VIOLATED if self.violations.keys() - {"Delivery"} else STUCK
+        return verdict_exit_code(self.verdict, map(violation_exit_code, self.violations))
 
     @property
     def shortest(self) -> Trace | None:
@@ -95,18 +94,20 @@ class SeekResult(JobResult):
 
     def _property_json(self, name: str) -> dict[str, Any]:
         found = self.violations.get(name)
+        counts = {"evaluated": self.statistics.evaluated[name], "skipped": self.statistics.skipped[name]}
         if found is None:
             nothing = dict.fromkeys(("run", "seconds", "found_length", "trace_length", "bounds", "explanation"))
-            return {"verdict": "incomplete", **nothing}
+            return {"verdict": Verdict.INCOMPLETE, **nothing, **counts}
         assert found.trace.violation is not None
         return {
-            "verdict": "violated",
+            "verdict": Verdict.VIOLATED,
             "run": found.discovery.run,
             "seconds": round(found.discovery.seconds, 3),
             "found_length": len(found.discovery.schedule),
             "trace_length": len(found.trace.steps),
             "bounds": found.trace.bounds.as_json(),
             "explanation": found.trace.violation.explanation,
+            **counts,
         }
 
 
@@ -167,6 +168,11 @@ def format_report(result: SeekResult) -> Iterator[str]:
             length = f"{len(found.discovery.schedule)}"
             rows.append([name, "violated", f"{found.discovery.run:,}", length, left])
     yield from (line.plain for line in format_table(rows, right=(2, 3)))
+    for name in result.properties:
+        if stats.skipped[name]:
+            yield f"  {name}: it could not be applied to {counted(stats.skipped[name], 'signal')}"
+        if is_exercised and not stats.evaluated[name] and name not in result.violations:
+            yield f"  {name}: nothing was checked, since no run had an instance of it"
     yield ""
     yield f"  {stats.steps:,} steps taken, {stats.corpus_size:,} runs kept, {stats.seconds:.1f} s"
     if stats.stopped:

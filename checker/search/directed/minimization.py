@@ -24,6 +24,7 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE, PrecedeError, Usag
 from precede.checker.support.formats.directed_search import SHRUNK
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
+from precede.checker.support.verdicts import Verdict
 from ..dispatch import model_check
 from .intents import ViolatingRun
 from .shrinking import Shrinker, measure_run
@@ -95,7 +96,7 @@ class SmallerRunSearch:
         (outcome,) = result.properties
         if outcome.witness is not None:
             return SmallerRunResult(witness=outcome.witness, bounds=bounds)
-        if outcome.verdict == "holds" or outcome.empty:  # where nothing happens, nothing is violated
+        if outcome.verdict == Verdict.HOLDS or outcome.empty:  # where nothing happens, nothing is violated
             return SmallerRunResult(holds=True)
         return SmallerRunResult(why=result.stopped or f"the answer is {outcome.verdict}")
 

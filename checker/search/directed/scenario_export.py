@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from precede.checker.core.causal_past import MessageId
+from precede.checker.core.causal_past import MessageId, id_of
 from precede.checker.core.limits import Limits
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
@@ -54,7 +54,7 @@ def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
     pending = {(packet.message, packet.to) for packet in in_transit_at_end(trace)}
     orders = {}
     for process, receipts in _collect_receipts(trace).items():
-        sent = [message[:2] for message in sends if process in message.dests]
+        sent = [id_of(message) for message in sends if process in message.dests]
         received = [receipt.message for receipt in receipts if receipt.message in set(sent)]
         if trace.bounds.channel == "fifo":
             order = _fifo_order(received, sent)
@@ -81,8 +81,9 @@ def _consistent_subsequence(receipts: list[Receipt], wanted: list[MessageId]) ->
 def _fifo_order(received: list[MessageId], sent: list[MessageId]) -> list[MessageId]:
     """Order all messages by receipt, but each after the older ones of its channel, as FIFO requires."""
     order: dict[MessageId, None] = {}
-    for message in [*received, *sent] if received else []:
-        order.update(dict.fromkeys(id for id in sent if id[0] == message[0] and id[1] <= message[1]))
+    for sender, number in [*received, *sent] if received else []:
+        up_to_this = [(p, earlier) for p, earlier in sent if p == sender and earlier <= number]
+        order.update(dict.fromkeys(up_to_this))
     return list(order)
 
 
@@ -209,7 +210,7 @@ def _format_sends(trace: Trace, names: dict[MessageId, str]) -> Iterator[str]:
     for step in trace.steps:
         if isinstance(step.event, SendEvent) and step.message is not None and step.id is not None:
             sender = step.event.process
-            known = [names[id] for id in delivered.pop(sender, {}) if id[0] != sender]
+            known = [names[p, number] for p, number in delivered.pop(sender, {}) if p != sender]
             to = ", ".join(map(str, sorted(step.message.dests)))
             yield f"{names[step.id]}: {sender} -> {to}" + (f" after {', '.join(known)}" if known else "")
         for id, at in step.delivered:

@@ -12,13 +12,15 @@ from collections import Counter
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from random import Random
+from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.result import ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.result import EventCounts, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.core.vacuity import REQUIRED_EVENTS
 from precede.checker.support.errors import ImpureModel, ModelError, PropertyError
 from ..explicit import Limits
 from ..failures import replay_failure
@@ -63,6 +65,17 @@ class SearchStatistics:
     seconds: float = 0.0
     stopped: str = ""
     found: dict[str, Discovery] = field(default_factory=dict)
+    evaluated: Counter[str] = field(default_factory=Counter)
+    """For each property, its instances in the runs up to its first violation. Repeated ones count each time."""
+    skipped: Counter[str] = field(default_factory=Counter)
+    """For each property of packets, the signals in those runs to which it could not be applied."""
+
+
+class CorpusRun(NamedTuple):
+    """A run that is kept to be mutated, with the feature for which it was kept."""
+
+    script: Script
+    rarest_feature: Hashable
 
 
 class GuidedSearch:
@@ -77,7 +90,7 @@ class GuidedSearch:
         self.statistics = SearchStatistics()
         self._undecided = {property_name(p): p for p in properties}
         self._feature_counts: Counter[Hashable] = Counter()
-        self._corpus: list[tuple[Script, Hashable]] = []
+        self._corpus: list[CorpusRun] = []
 
     def run(
         self, runs: int, seconds: float | None = None, on_text: Callable[[str], None] = lambda text: None
@@ -101,7 +114,8 @@ class GuidedSearch:
         biases = draw_biases(self.bounds, rng)
         self.calls.covered.clear()
         properties = tuple(self._undecided.values())
-        walk = Walk(self.calls, self.bounds, Monitor(properties), biases, rng)
+        monitor = Monitor(properties)
+        walk = Walk(self.calls, self.bounds, monitor, biases, rng)
         script: Script = ()
         if self._corpus and rng.random() < MUTATION_RATE:
             script = mutate(self._select_from_corpus(rng), self.bounds, biases, rng)
@@ -115,9 +129,7 @@ class GuidedSearch:
             if self._undecided.pop(name, None) is not None:
                 schedule = tuple(walk.schedule[:steps])
                 stats.found[name] = Discovery(stats.runs, stats.steps + steps, watch.seconds, schedule)
-        stats.steps += len(walk.schedule)
-        stats.sends += sum(isinstance(event, SendEvent) for event in walk.schedule)
-        stats.deliveries += walk.deliveries
+        self._count_events(walk, monitor)
         features = extract_features(walk, self.calls)
         self._feature_counts.update(features)
         rare = [feature for feature in features if self._feature_counts[feature] <= RARITY_THRESHOLD]
@@ -125,13 +137,26 @@ class GuidedSearch:
             rarest = min(rare, key=lambda feature: (self._feature_counts[feature], repr(feature)))
             self._add_to_corpus(walk, rarest, rng)
 
+    def _count_events(self, walk: Walk, monitor: Monitor) -> None:
+        """Add a run's events to the statistics, and the instances of the properties that it has checked."""
+        stats = self.statistics
+        sends = [event for event in walk.schedule if isinstance(event, SendEvent)]
+        events = EventCounts(len(sends), walk.deliveries, len(walk.schedule))
+        stats.sends += events.sends
+        stats.deliveries += events.deliveries
+        stats.steps += events.steps
+        stats.evaluated += monitor.evaluated
+        stats.skipped += monitor.skipped
+        for name in monitor.names & REQUIRED_EVENTS.keys():
+            stats.evaluated[name] += getattr(events, REQUIRED_EVENTS[name])
+
     def _select_from_corpus(self, rng: Random) -> Script:
         """Draw a few corpus runs and return the one with the rarest feature."""
         sample = rng.sample(self._corpus, min(len(self._corpus), TOURNAMENT_SIZE))
-        return min(sample, key=lambda entry: self._feature_counts[entry[1]])[0]
+        return min(sample, key=lambda run: self._feature_counts[run.rarest_feature]).script
 
     def _add_to_corpus(self, walk: Walk, rarest: Hashable, rng: Random) -> None:
-        entry = build_script(self.calls, self.bounds, tuple(walk.schedule)), rarest
+        entry = CorpusRun(build_script(self.calls, self.bounds, tuple(walk.schedule)), rarest)
         if len(self._corpus) < MAX_CORPUS_SIZE:
             self._corpus.append(entry)
         else:

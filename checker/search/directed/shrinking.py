@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import combinations, islice, permutations
+from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
@@ -148,9 +149,13 @@ def _addressees(event: Event) -> list[int]:
 def _eliminate_process(script: Script, removed: int, other: int | None) -> Script:
     """Drop process `removed` and close the gap in the numbers. If `other` is given, it takes over the steps."""
     named = [p for i in script for p in (*_actors(i.event), *_addressees(i.event), i.sender or 0)]
-    mapping = {p: p - (p > removed) for p in range(1, 1 + max(named, default=1)) if p != removed}
+
+    def renumber(process: int) -> int:
+        return process - 1 if process > removed else process
+
+    mapping = {p: renumber(p) for p in range(1, 1 + max(named, default=1)) if p != removed}
     if other is not None:
-        mapping[removed] = mapping.get(other, other - (other > removed))
+        mapping[removed] = renumber(other)
     lost = {i.send for i in script if isinstance(i.event, SendEvent) and not _send_survives(i.event, mapping)}
     return tuple(_map_processes(i, mapping) for i in script if i.send not in lost and _intent_survives(i, mapping))
 
@@ -200,8 +205,14 @@ def _chunks(items: list[int | None] | list[int]) -> Iterator[frozenset[int | Non
         size = 0 if size == 1 else (size + 1) // 2
 
 
-RunSize = tuple[int, int, int, int, int]
-"""Processes, sends, steps, destinations of all sends together, and the sum of the numbers of alternatives."""
+class RunSize(NamedTuple):
+    """The size of a run. Sizes are compared field by field, so the most important one comes first."""
+
+    processes: int
+    sends: int
+    steps: int
+    destinations: int  # of all sends together
+    alternatives: int  # the sum of the numbers of the alternatives taken
 
 
 class NoViolation(ConfigurationError):
@@ -242,7 +253,7 @@ class Shrinker:
         same = self._replay_script(bounds, script, current.loop is not None)
         best = same if same is not None and measure_run(same) <= measure_run(current) else current
         # for SendProgress, the bound must allow the refused send
-        return tighten_bounds(best, spare_sends=int(self.property == "SendProgress"))
+        return tighten_bounds(best, spare_sends=1 if self.property == "SendProgress" else 0)
 
     def _apply_reduction(self, current: ViolatingRun, reduction: Reduction) -> ViolatingRun:
         """Apply one reduction repeatedly, as long as it gives a smaller violating run."""
@@ -277,11 +288,11 @@ class Shrinker:
 
 
 def measure_run(current: ViolatingRun) -> RunSize:
-    """Return the size of a run, as a tuple with the most important component first."""
+    """Return the size of a run."""
     sends = [event for event in current.schedule if isinstance(event, SendEvent)]
     alternatives = sum(event.alternative for event in current.schedule if not isinstance(event, FaultEvent))
     dests = sum(len(event.dests) for event in sends)
-    return current.bounds.processes, len(sends), len(current.schedule), dests, alternatives
+    return RunSize(current.bounds.processes, len(sends), len(current.schedule), dests, alternatives)
 
 
 def tighten_bounds(current: ViolatingRun, spare_sends: int = 0) -> ViolatingRun:

@@ -31,17 +31,17 @@ def explain_violation(
     if bit == local_checks.CAUSAL_ORDER:
         return _explain_early_delivery(schedule, decoder.decode_full_state(before), decoder.decode_full_state(after))
     if bit == local_checks.INTEGRITY:
-        if stray := explain_stray_delivery(schedule, [local[1] for local in decoder.decode_full_state(after).locals]):
+        if stray := explain_stray_delivery(schedule, _list_pasts(decoder.decode_full_state(after))):
             return stray
         process = getattr(last, "process", None)
         text = f"process {process} delivers a message that it has delivered before"
         return Counterexample(schedule, text, process, getattr(last, "message", None))
     if bit == local_checks.NEEDLESS_DELAY:
-        process, sent = _find_needless_delay(decoder, after)
-        held = format_message_id(sent.id)
+        process, message = _find_needless_delay(decoder, after)
+        held = format_message_id(message)
         text = f"process {process} holds {held} back although every message to it that must precede {held} "
         text += "is delivered there"
-        return Counterexample(schedule, text, process, sent.id)
+        return Counterexample(schedule, text, process, message)
     if bit == local_checks.DEADLOCK:
         return explain_undelivered(decoder, schedule, after, "nothing can happen any more, and these are not delivered")
     if bit in MINIMALITY_PARTS.values():
@@ -68,11 +68,15 @@ def find_undelivered(state: FullState, partial_sends: bool = False) -> set[tuple
     return {(d, id) for d, id in copies if d in delivered and (id, d) not in delivered[d]}
 
 
+def _list_pasts(state: FullState) -> list[Past]:
+    return [past for _, past, _, _ in state.locals]
+
+
 def _explain_early_delivery(schedule: Schedule, before: FullState, after: FullState) -> Counterexample:
     """Explain the first message that a process delivers before one that must precede it."""
-    for process, (old, new) in enumerate(zip(before.locals, after.locals, strict=True), 1):
-        old_ids, new_ids = old[1].delivered_at(process), new[1].delivered_at(process)
-        for sent in sorted((s for s in new[1].sent if s.id in new_ids - old_ids), key=lambda s: s.id):
+    for process, (old, new) in enumerate(zip(_list_pasts(before), _list_pasts(after), strict=True), 1):
+        old_ids, new_ids = old.delivered_at(process), new.delivered_at(process)
+        for sent in sorted((s for s in new.sent if s.id in new_ids - old_ids), key=lambda s: s.id):
             needed = sent.must_precede() & sent.past.to(process)
             missing = sorted(needed - new_ids) or sorted(needed - old_ids)
             if missing:
@@ -100,28 +104,28 @@ def _explain_minimality(
                 continue
             state, past = decoder.decode_local(number)
             asserted, required = calls.facts_of_state(state) or frozenset(), past.required()
-            fact = min(required - asserted if kind == "missing" else asserted - required)
-            text = _describe_fact(f"process {process}", kind, "store", fact)
-            return Counterexample(schedule, text, process, fact[0])
+            message, to = min(required - asserted if kind == "missing" else asserted - required)
+            text = _describe_fact(f"process {process}", kind, "store", message, to)
+            return Counterexample(schedule, text, process, message)
     for number in decoder.packet_numbers(after):
         packet, sent = decoder.decode_transit(number)
         if not int(decoder.space.packets.flags[number]) & bit or not isinstance(packet, Packet) or sent is None:
             continue
         asserted, required = calls.facts_of_packet(packet) or frozenset(), required_on_copy(sent, packet.to)
-        fact = min(required - asserted if kind == "missing" else asserted - required)
-        text = _describe_fact(f"the copy of {format_message_id(sent.id)} to {packet.to}", kind, "mention", fact)
-        return Counterexample(schedule, text, packet.sender, fact[0])
+        message, to = min(required - asserted if kind == "missing" else asserted - required)
+        text = _describe_fact(f"the copy of {format_message_id(sent.id)} to {packet.to}", kind, "mention", message, to)
+        return Counterexample(schedule, text, packet.sender, message)
     raise AssertionError("a flagged fact must be found again")
 
 
-def _describe_fact(holder: str, kind: str, verb: str, fact: tuple[MessageId, int]) -> str:
-    claim = f"fact that {format_message_id(fact[0])} must still reach {fact[1]}"
+def _describe_fact(holder: str, kind: str, verb: str, message: MessageId, to: int) -> str:
+    claim = f"fact that {format_message_id(message)} must still reach {to}"
     if kind == "missing":
         return f"{holder} does not {verb} the required {claim}"
     return f"{holder} {verb}s the redundant {claim}"
 
 
-def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
+def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, MessageId]:
     """Return the first process that holds back a deliverable message, and that message."""
     state = decoder.decode_full_state(row)
     found: list[tuple[int, Sent]] = []
@@ -137,7 +141,7 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
             ready = [m for step in steps if type(step) is not OptionalStep for m in step.delivered]
             due = [sent for sent in held if _is_deliverable(sent, past, process)]
             found += [(process, sent) for sent in due if not any(can_refer_to(m, sent, process) for m in ready)]
-    return min(found, key=lambda item: (item[0], item[1].id))
+    return min((process, sent.id) for process, sent in found)
 
 
 def _is_deliverable(sent: Sent, past: Past, process: int) -> bool:

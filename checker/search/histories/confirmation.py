@@ -134,7 +134,7 @@ def shorten_counterexamples(
     run = BreadthFirstSearch.over(space, watch, checked, *search_bits.values())
     run.check_initial_state()
     # a needless delay shows only when its state is expanded, one level later than a wrong step
-    longest = max(len(witness.schedule) + (bit == NEEDLESS_DELAY) for bit, witness in found.items())
+    longest = max(len(witness.schedule) + (1 if bit == NEEDLESS_DELAY else 0) for bit, witness in found.items())
     levels = run.levels()
     while not run.is_decided and run.depth + 1 < longest and next(levels, None) is not None:
         if run.states > max_states or watch.is_interrupted():
@@ -264,7 +264,7 @@ def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Ite
         return
     keys = space.receive_cache.keys
     for key in keys[keys != 0].tolist():
-        state, copy = (key >> 32) - 1, key & 0xFFFFFFFF
+        state, copy = (key >> 32) - 1, key & 0xFFFFFFFF  # see `pair_key`
         with space.calls.marks_apart():
             space.run_model_receive(state, copy)
             marks = mark_indices(space.calls.marks)

@@ -26,6 +26,7 @@ from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
+from precede.checker.support.verdicts import Verdict
 from ..explicit.abstraction_levels import FULL
 from ..explicit.decoding import Decoder
 from ..explicit.enabled_actions import FIFO
@@ -247,15 +248,15 @@ class HistoriesCheck:
             notes = [f"{part}: {witnesses[bit].explanation} ({len(witnesses[bit].schedule)} steps)"
                      for part, bit in MINIMALITY_PARTS.items() if bit in witnesses]  # fmt: skip
             shortest = min(witnesses.values(), key=lambda witness: len(witness.schedule))
-            return PropertyResult(name, "violated", shortest, counts, "; ".join(notes))
+            return PropertyResult(name, Verdict.VIOLATED, shortest, counts, "; ".join(notes))
         if found:
             total = sum(int(self.closure.violations.met[bit.bit_length() - 1]) for bit in found)
             searched = sum(c.searched for c in found.values())
             tried = f", but no run was found that shows one ({searched} sets of sends were explored)"
             untried = "; the search stopped before it could look for a run that shows one"
             note = f"{total:,} apparent violations{tried if searched else untried}"
-            return PropertyResult(name, "incomplete", counts=counts, note=note)
-        return PropertyResult(name, "holds" if self.closure.complete else "incomplete", counts=counts)
+            return PropertyResult(name, Verdict.INCOMPLETE, counts=counts, note=note)
+        return PropertyResult(name, Verdict.HOLDS if self.closure.complete else Verdict.INCOMPLETE, counts=counts)
 
     def _count_minimality_violations(self) -> dict[str, int | None]:
         space = self.closure.space
@@ -329,7 +330,9 @@ def explore_histories(
         watch.finished = True
         space = check.closure.space
         results, event_counts = weigh_evidence(results, properties, check.closure.monitor, check.closure.retained)
-        complete = check.closure.complete and all(result.verdict != "incomplete" or result.empty for result in results)
+        complete = check.closure.complete and all(
+            result.verdict != Verdict.INCOMPLETE or result.empty for result in results
+        )
         return Result(
             engine="histories",
             search="closure",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from operator import le
 from typing import NamedTuple, TypeVar
 
 from precede.checker.replicas.execution import Move
@@ -10,6 +11,31 @@ from precede.checker.replicas.invariants import NO_FAILURE
 
 UNBOUNDED = 10**6
 Item = TypeVar("Item")
+
+
+class Faults(NamedTuple):
+    """Numbers of faults: those that a run has used, or those that the bound still allows."""
+
+    reloads: int = 0
+    duplicates: int = 0
+    losses: int = 0
+
+    def plus(self, other: Faults) -> Faults:
+        """Return the sum for each kind."""
+        return Faults(self.reloads + other.reloads, self.duplicates + other.duplicates, self.losses + other.losses)
+
+    def minus(self, other: Faults) -> Faults:
+        """Return the difference for each kind."""
+        return Faults(self.reloads - other.reloads, self.duplicates - other.duplicates, self.losses - other.losses)
+
+    def fits(self, allowed: Faults) -> bool:
+        """Return whether no kind is more frequent than allowed."""
+        return all(map(le, self, allowed))
+
+
+NO_FAULT = Faults()
+FAULT_OF_MOVE = {"reload": Faults(reloads=1), "duplicate": Faults(duplicates=1), "lose": Faults(losses=1)}
+"""What each kind of `Move` that is a fault uses up."""
 
 
 class Finding(NamedTuple):

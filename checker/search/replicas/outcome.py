@@ -43,7 +43,7 @@ class ReplicaResult(Result):
     @property
     def exit_code(self) -> int:
         """The exit code; after a crash, that of a program that fails."""
-        has_crashed = any(p.name == NO_FAILURE and p.verdict == "violated" for p in self.properties)
+        has_crashed = any(p.name == NO_FAILURE and p.verdict == Verdict.VIOLATED for p in self.properties)
         return ModelError.exit_code if has_crashed else super().exit_code
 
 

@@ -19,7 +19,7 @@ from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.replicas.protocol import RELOAD_LINE, operation_line
 from precede.checker.support.stop_reason import Stopped
-from .findings import Findings, replace_item
+from .findings import FAULT_OF_MOVE, Faults, Findings, replace_item
 
 BATCH_STATES = 4000
 MAX_RECEIPTS_PER_CHANNEL = 25
@@ -38,9 +38,7 @@ class State(NamedTuple):
     operations: tuple[int, ...]
     channels: tuple[Channel, ...]
     pasts: tuple[Counts, ...]
-    reloads: int
-    duplicates: int
-    losses: int
+    spare: Faults  # the faults that the bound still allows
 
 
 class _Edge(NamedTuple):
@@ -72,7 +70,8 @@ class SyncSearch:
         """Explore the states by their distance from the start, until the end or until the monitor stops the search."""
         n, bounds, findings = self._n, self._bounds, self._findings
         pasts = ((0,) * n * n if bounds.channel == "causal" else (),) * n
-        start = State(self._replicas.roots, (0,) * n, ((),) * n * n, pasts, bounds.reloads, *bounds.faults[:2])
+        spare = Faults(bounds.reloads, bounds.duplicates, bounds.losses)
+        start = State(self._replicas.roots, operations=(0,) * n, channels=((),) * n * n, pasts=pasts, spare=spare)
         self._parents[start] = None
         for root in start.histories:
             self._check_step(root, 0, list)
@@ -123,16 +122,16 @@ class SyncSearch:
                     yield _Edge(
                         state, Move("operation", me, name), 0, history.after(operation_line(name, me, count, n))
                     )
-            if state.reloads:
+            if state.spare.reloads:
                 yield _Edge(state, Move("reload", me), 0, history.after(RELOAD_LINE))
             for sender in range(1, n + 1):
                 for place, (line, past) in enumerate(state.channels[n * (sender - 1) + me - 1]):
-                    if state.duplicates:
+                    if state.spare.duplicates:
                         yield _Edge(state, Move("duplicate", me, line, sender), place, None)
                     if place == 0 or bounds.channel == "unordered":
-                        if state.losses:
+                        if state.spare.losses:
                             yield _Edge(state, Move("lose", me, line, sender), place, None)
-                        if not any(past[me - 1 :: n]):
+                        if not any(past[me - 1 :: n]):  # no packet to this replica must come first
                             yield _Edge(state, Move("receive", me, line, sender), place, history.after(line))
 
     def _follow(self, edges: list[_Edge], depth: int) -> Iterator[State]:
@@ -160,34 +159,50 @@ class SyncSearch:
                 yield state
 
     def _apply(self, edge: _Edge) -> State:
-        (histories, operations, channels, pasts, reloads, duplicates, losses), move, place, history = edge
-        kind, me, n = move.kind, move.replica - 1, self._n
+        """Return the state after a step: its packet leaves the channel, and the replica's reply enters the others."""
+        move, me = edge.move, edge.move.replica - 1
+        histories, operations, channels, pasts, spare = edge.state
         if move.sender:
-            index = n * (move.sender - 1) + me
-            channel = channels[index]
-            if kind == "duplicate":
-                channels = self._enqueue(channels, index, channel[place])
-            else:
-                channels = replace_item(channels, index, channel[:place] + channel[place + 1 :])
-                if pasts[me]:
-                    if kind == "receive":
-                        pasts = replace_item(pasts, me, tuple(map(max, pasts[me], channel[place][1])))
-                    pasts = tuple(_count_down(past, index) for past in pasts)
-                    channels = tuple(tuple((line, _count_down(p, index)) for line, p in each) for each in channels)
-        if history is not None:
-            representative, packets = self._outcomes.get(history) or self._summarise(history)
+            channels, pasts = self._move_packet(edge)
+        if edge.history is not None:
+            representative, packets = self._outcomes.get(edge.history) or self._summarise(edge.history)
             histories = replace_item(histories, me, representative)
-            if pasts[me]:  # as with a broadcast, whoever gets one packet of a step depends on all of them
-                added = Counter(index for index, _ in packets)
-                past = tuple(len(channels[i]) + added[i] if added[i] else old for i, old in enumerate(pasts[me]))
-                pasts = replace_item(pasts, me, past)
-            for index, line in packets:
-                past = pasts[me] and replace_item(pasts[me], index, len(channels[index]))
-                channels = self._enqueue(channels, index, (line, past))
-        if kind == "operation":
+            channels, pasts = self._transmit(channels, pasts, me, packets)
+        if move.kind == "operation":
             operations = replace_item(operations, me, operations[me] + 1)
-        spare = reloads - (kind == "reload"), duplicates - (kind == "duplicate"), losses - (kind == "lose")
-        return State(histories, operations, channels, pasts, *spare)
+        elif move.kind in FAULT_OF_MOVE:
+            spare = spare.minus(FAULT_OF_MOVE[move.kind])
+        return State(histories, operations, channels, pasts, spare)
+
+    def _move_packet(self, edge: _Edge) -> tuple[tuple[Channel, ...], tuple[Counts, ...]]:
+        """Return the channels and the causal pasts after a packet is duplicated, lost or received."""
+        channels, pasts, me = edge.state.channels, edge.state.pasts, edge.move.replica - 1
+        index = self._n * (edge.move.sender - 1) + me
+        channel, place = channels[index], edge.place
+        if edge.move.kind == "duplicate":
+            return self._enqueue(channels, index, channel[place]), pasts
+        channels = replace_item(channels, index, channel[:place] + channel[place + 1 :])
+        if self._bounds.channel != "causal":
+            return channels, pasts
+        if edge.move.kind == "receive":
+            _, packet_past = channel[place]
+            pasts = replace_item(pasts, me, tuple(map(max, pasts[me], packet_past)))
+        channels = tuple(tuple((line, _count_down(past, index)) for line, past in each) for each in channels)
+        return channels, tuple(_count_down(past, index) for past in pasts)
+
+    def _transmit(
+        self, channels: tuple[Channel, ...], pasts: tuple[Counts, ...], me: int, packets: list[tuple[int, bytes]]
+    ) -> tuple[tuple[Channel, ...], tuple[Counts, ...]]:
+        """Return the channels and the causal pasts after the replica with index `me` has sent these packets."""
+        is_causal = self._bounds.channel == "causal"
+        if is_causal:  # as with a broadcast, whoever gets one packet of a step depends on all of them
+            added = Counter(index for index, _ in packets)
+            past = tuple(len(channels[i]) + added[i] if added[i] else old for i, old in enumerate(pasts[me]))
+            pasts = replace_item(pasts, me, past)
+        for index, line in packets:
+            past = replace_item(pasts[me], index, len(channels[index])) if is_causal else ()
+            channels = self._enqueue(channels, index, (line, past))
+        return channels, pasts
 
     def _summarise(self, history: History) -> tuple[History, list[tuple[int, bytes]]]:
         """Return the history that stands for this one, and the packets of its last step as (channel, line)."""
@@ -211,7 +226,8 @@ class SyncSearch:
     def _check_state(self, state: State, depth: int) -> None:
         views = tuple([history.reply.view for history in state.histories])
         if self._problem.convergence and not any(state.channels):
-            self._findings.comparisons += any(state.operations)
+            if any(state.operations):
+                self._findings.comparisons += 1
             for me, view in enumerate(views, 1):
                 if view != views[0]:
                     self._findings.add(CONVERGENCE, depth, (1, me), partial(self._trace, state))
@@ -223,8 +239,8 @@ class SyncSearch:
         """Return the moves that lead to a state, followed by `last`."""
         moves = list(last)
         while (parent := self._parents[state]) is not None:
-            state = parent[0]
-            moves.append(parent[1])
+            state, move = parent
+            moves.append(move)
         return moves[::-1]
 
 

@@ -10,8 +10,8 @@ Sets of updates and of packets are bit masks, with one bit for each operation of
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from functools import lru_cache, partial
+from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache, partial, reduce
 from itertools import combinations, product
 from typing import NamedTuple
 
@@ -22,13 +22,10 @@ from precede.checker.replicas.histories import History
 from precede.checker.replicas.invariants import CONVERGENCE, NO_FAILURE
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.replicas.protocol import RELOAD_LINE, operation_line
-from .findings import UNBOUNDED, Findings, replace_item
+from .findings import FAULT_OF_MOVE, NO_FAULT, UNBOUNDED, Faults, Findings, replace_item
 
 BATCH_HISTORIES = 12_000
 """Cuts are explored in batches of about this many histories, so that the program gets many inputs at once."""
-
-Faults = tuple[int, int, int]
-"""Numbers of reloads, duplicates and losses."""
 
 
 class Packet(NamedTuple):
@@ -101,48 +98,61 @@ class _Branch(NamedTuple):
     histories: list[History]
     operations: list[tuple[Extension, str, History]]
 
+    def outcomes(self) -> Iterator[tuple[Extension, History]]:
+        """Yield each extension with the history to which it leads."""
+        return zip(self.extensions, self.histories, strict=True)
+
 
 @lru_cache(maxsize=4096)
 def list_extensions(
     me: int, knowledge: Knowledge, packets: tuple[Packet, ...], spare: Faults, may_skip: bool, max_steps: int
 ) -> list[Extension]:
     """Return all extensions of a replica, the empty one first. A loss is a step if later packets `may_skip` it."""
-    extensions = [Extension(-1, None, (), 0, knowledge, (0, 0, 0))]
-    for index, (_, _, moves, steps, known, faults) in enumerate(extensions):  # the list grows
-
-        def add(input: int | None, move: Move, cost: int, after: Knowledge, fault: int | None = None) -> None:
-            used = faults if fault is None else _add_faults(faults, (fault == 0, fault == 1, fault == 2))  # noqa: B023
-            if steps + cost <= max_steps and _fits(used, spare):  # noqa: B023
-                extensions.append(Extension(index, input, (*moves, move), steps + cost, after, used))  # noqa: B023
-
-        add(len(packets), Move("reload", me), 1, known, 0)
-        for i, packet in enumerate(packets):
-            receipt = Move("receive", me, packet.number, packet.sender)
-            informed = known.learn(packet.carries, packet.past, packet.bit)
-            if known.taken & packet.bit:
-                add(i, receipt, 2, informed, 1)
-            elif not packet.after & ~known.taken:
-                add(i, receipt, 1, informed)
-                if may_skip:
-                    add(None, receipt._replace(kind="lose"), 1, known._replace(taken=informed.taken), 2)
+    extensions = [Extension(-1, None, (), 0, knowledge, NO_FAULT)]
+    for index, parent in enumerate(extensions):  # the list grows
+        for step in _list_next_steps(me, parent.knowledge, packets, may_skip):
+            steps, faults = parent.steps + step.cost, parent.faults.plus(step.fault)
+            if steps <= max_steps and faults.fits(spare):
+                moves = (*parent.moves, step.move)
+                extensions.append(Extension(index, step.input, moves, steps, step.knowledge, faults))
     return extensions
 
 
-def _add_faults(one: Faults, other: Faults, sign: int = 1) -> Faults:
-    return one[0] + sign * other[0], one[1] + sign * other[1], one[2] + sign * other[2]
+class _NextStep(NamedTuple):
+    """What makes an `Extension` one move longer. `cost` is the number of steps that the move counts as."""
+
+    input: int | None
+    move: Move
+    knowledge: Knowledge
+    fault: Faults = NO_FAULT
+    cost: int = 1
 
 
-def _fits(used: Faults, spare: Faults) -> bool:
-    return used[0] <= spare[0] and used[1] <= spare[1] and used[2] <= spare[2]
+def _list_next_steps(me: int, known: Knowledge, packets: tuple[Packet, ...], may_skip: bool) -> Iterator[_NextStep]:
+    """Yield the reload, and the receipts, duplicates and losses that the channels allow, whatever the bounds."""
+    yield _NextStep(len(packets), Move("reload", me), known, FAULT_OF_MOVE["reload"])
+    for index, packet in enumerate(packets):
+        receipt = Move("receive", me, packet.number, packet.sender)
+        informed = known.learn(packet.carries, packet.past, packet.bit)
+        if known.taken & packet.bit:
+            yield _NextStep(index, receipt, informed, FAULT_OF_MOVE["duplicate"], cost=2)
+        elif not packet.after & ~known.taken:
+            yield _NextStep(index, receipt, informed)
+            if may_skip:
+                skipped = known._replace(taken=informed.taken)
+                yield _NextStep(None, receipt._replace(kind="lose"), skipped, FAULT_OF_MOVE["lose"])
 
 
 def _linearise(cut: Cut, *extensions: Extension) -> list[Move]:
     """Return the run of a cut and extensions, with a step that duplicates each packet that is taken repeatedly."""
     moves = [*cut.moves, *(move for extension in extensions for move in extension.moves)]
-    uses = Counter(move[1:] for move in moves if move.sender)
+    uses = Counter(move._replace(kind="duplicate") for move in moves if move.sender)
     run: list[Move] = []
     for move in moves:
-        run += [move._replace(kind="duplicate")] * (uses.pop(move[1:], 1) - 1) + [move]
+        duplicate = move._replace(kind="duplicate")
+        copies = uses.pop(duplicate, 1)  # all copies are made just before the packet is first taken
+        run += [duplicate] * (copies - 1)
+        run.append(move)
     return run
 
 
@@ -157,8 +167,12 @@ class UpdateSearch:
     def run(self) -> None:
         """Explore the cuts by their number of operations, until the end or until the monitor stops the search."""
         bounds, n = self._bounds, self._bounds.processes
-        spare = bounds.reloads, bounds.duplicates, bounds.losses
-        level = [Cut((), 0, ((),) * n, self._replicas.roots, (Knowledge(),) * n, (0,) * n, (), spare)]
+        spare = Faults(bounds.reloads, bounds.duplicates, bounds.losses)
+        start = Cut(
+            moves=(), steps=0, pasts=((),) * n, histories=self._replicas.roots, knowledge=(Knowledge(),) * n,
+            operations=(0,) * n, packets=(), spare=spare,
+        )  # fmt: skip
+        level = [start]
         for depth in range(bounds.sends + 1):
             following: dict[object, Cut] = {}
             level.sort(key=lambda cut: cut.steps, reverse=True)
@@ -182,8 +196,9 @@ class UpdateSearch:
         while level and len(wanted) < BATCH_HISTORIES:
             cut = level.pop()
             if cut.steps < self._findings.limit:
-                batch.append((cut, [self._build_branch(cut, me) for me in range(1, self._bounds.processes + 1)]))
-                for branch in batch[-1][1]:
+                branches = [self._build_branch(cut, me) for me in range(1, self._bounds.processes + 1)]
+                batch.append((cut, branches))
+                for branch in branches:
                     wanted += branch.histories
                     wanted += [history for _, _, history in branch.operations]
         if not self._report_crashes(batch):
@@ -196,7 +211,7 @@ class UpdateSearch:
     def _build_branch(self, cut: Cut, me: int) -> _Branch:
         bounds, limit = self._bounds, self._findings.limit
         max_steps = UNBOUNDED if limit == UNBOUNDED else limit - 1 - cut.steps
-        foreign = [one for one in cut.packets if one[0].sender != me]
+        foreign = [(packet, line) for packet, line in cut.packets if packet.sender != me]
         packets, lines = tuple([packet for packet, _ in foreign]), [*[line for _, line in foreign], RELOAD_LINE]
         extensions = list_extensions(me, cut.knowledge[me - 1], packets, cut.spare, bounds.channel == "fifo", max_steps)
         histories = [cut.histories[me - 1]]
@@ -231,32 +246,33 @@ class UpdateSearch:
             self._check_convergence(cut, branches)
         for invariant in self._problem.invariants:
             if invariant.is_global:
-                for choice in product(*(_find_shortest(zip(*branch[:2], strict=True)) for branch in branches)):
+                for choice in product(*(_find_shortest(branch.outcomes()) for branch in branches)):
                     extensions = [extension for extension, _ in choice]
                     if _are_compatible(cut, extensions) and not invariant.holds_for(tuple(view for _, view in choice)):
                         self._report(invariant.name, cut, extensions, ())
                 continue
             for me, branch in enumerate(branches, 1):
-                for extension, history in zip(branch.extensions, branch.histories, strict=True):
+                for extension, history in branch.outcomes():
                     if not invariant.holds_after(history):
                         self._report(invariant.name, cut, [extension], (me,))
 
     def _check_convergence(self, cut: Cut, branches: list[_Branch]) -> None:
         """Compare the views of all replicas that can have the same causally complete set of updates."""
-        groups: dict[int, list[tuple[Extension, History]]] = {}
-        for branch in branches:
-            for pair in zip(branch.extensions, branch.histories, strict=True):
-                known = pair[0].knowledge
+        groups: dict[int, dict[int, list[tuple[Extension, History]]]] = {}  # by the set of updates, then by replica
+        for me, branch in enumerate(branches, 1):
+            for extension, history in branch.outcomes():
+                known = extension.knowledge
                 if known.has == known.past:
-                    groups.setdefault(known.has, []).append(pair)
+                    groups.setdefault(known.has, {}).setdefault(me, []).append((extension, history))
         for updates, group in groups.items():
-            if group[0][1].me == group[-1][1].me:
+            if len(group) < 2:
                 continue
-            self._findings.comparisons += bool(updates)
-            if len({history.reply.view for _, history in group}) == 1:
+            if updates:
+                self._findings.comparisons += 1
+            if len({history.reply.view for outcomes in group.values() for _, history in outcomes}) == 1:
                 continue
-            options = {me: _find_shortest(p for p in group if p[1].me == me) for me in {p[1].me for p in group}}
-            for a, b in combinations(sorted(options), 2):
+            options = {me: _find_shortest(outcomes) for me, outcomes in group.items()}
+            for a, b in combinations(options, 2):
                 for (one, view), (other, other_view) in product(options[a], options[b]):
                     if view != other_view and _are_compatible(cut, [one, other]):
                         self._report(CONVERGENCE, cut, [one, other], (a, b))
@@ -285,7 +301,7 @@ class UpdateSearch:
                     replace_item(cut.knowledge, index, knowledge),
                     replace_item(cut.operations, index, number + 1),
                     packets,
-                    _add_faults(cut.spare, extension.faults, -1),
+                    cut.spare.minus(extension.faults),
                 )
 
     def _describe_operation(
@@ -314,14 +330,19 @@ class UpdateSearch:
         return known.learn(carries, past, bit if sends else 0), Packet(me, number, bit, carries, past, after)
 
 
-def _find_shortest(pairs: Iterator[tuple[Extension, History]]) -> list[tuple[Extension, str]]:
+def _find_shortest(pairs: Iterable[tuple[Extension, History]]) -> list[tuple[Extension, str]]:
     """Return (extension, view) with the shortest extension for each view and number of faults."""
     best: dict[tuple[str, Faults], Extension] = {}
-    for extension, history in sorted(pairs, key=lambda pair: pair[0].steps):
+    for extension, history in sorted(pairs, key=_count_steps):
         best.setdefault((history.reply.view, extension.faults), extension)
     return [(extension, view) for (view, _), extension in best.items()]
 
 
+def _count_steps(outcome: tuple[Extension, History]) -> int:
+    extension, _ = outcome
+    return extension.steps
+
+
 def _are_compatible(cut: Cut, extensions: list[Extension]) -> bool:
     """Return whether extensions of different replicas stay within the bound on faults together."""
-    return all(sum(extension.faults[i] for extension in extensions) <= cut.spare[i] for i in range(3))
+    return reduce(Faults.plus, [extension.faults for extension in extensions]).fits(cut.spare)

@@ -66,6 +66,8 @@ SEEK = Format(
         "properties.*.trace_length": "steps of that run after shrinking",
         **{f"properties.*.{name}": text for name, text in BOUNDS_FIELDS.items() if name == "bounds"},
         "properties.*.explanation": "what is wrong at its end",
+        "properties.*.evaluated": "instances on which it was evaluated, such as packets, in all runs together",
+        "properties.*.skipped": "signals in those runs to which a property of packets could not be applied",
         "verdict": "violated or incomplete",
         "stopped": "what ended the search before every property was violated, or null",
         "seconds": "time of the search, without shrinking",
