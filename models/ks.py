@@ -1,5 +1,7 @@
 """KS: Kshemkalyani, Singhal, "Necessary and sufficient conditions on information for causal message ordering and
 their optimal implementation", Distributed Computing 11(2):91-111, 1998; the algorithm of Section 4.3.
+
+`KSAlgorithm` is the algorithm, with the paper's labels. `KS`, below it, adds the other readings of its ambiguous steps.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ class KSState(NamedTuple):
 
 
 @dataclass(frozen=True)
-class KS(Model):
+class KSAlgorithm(Model):
     """A copy carries, for each earlier message, the destinations that are not known to have delivered it, and at which
     no later message guarantees its order."""
 
@@ -40,72 +42,9 @@ class KS(Model):
     size = '0 to n^2 facts "d must still get message m", at most one for each sender and destination'
     claims: ClassVar[tuple[str, ...]] = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")
 
-    guard: str = reading(
-        "KS-2",
-        "which entry must be missing in LOG for the first test of RCV(4), loop 1?",
-        default="b",
-        a="l_{s,t'}, as our text prints it: the entry of LOG that the loop is looking at",
-        b="l_{s,t}, as the comment below the test says: the entry about the message of o",
-    )
-    null_entries: str = reading(
-        "KS-10",
-        "which empty entries do PURGE and SND(2) delete, and are the initial entries (i,0,{}) needed?",
-        default="a",
-        a="all but the newest of each sender",
-        b="all",
-        c="none",
-        d="as a, without initial entries",
-    )
-    deletion: str = reading(
-        "KS-16",
-        "when does RCV(4), loop 1 delete?",
-        default="a",
-        a="after the loop",
-        b="during the loop, with the pairs in any order",
-    )
-    copies: str = reading(
-        "KS-6",
-        "SND(2): what does the copy to each destination start from, and how are the two ifs tested?",
-        default="a",
-        a="from LOG; membership is tested once",
-        b="from LOG; the ifs run one after the other, on the changed set",
-        c="from the copy to the previous destination, in ascending order: all share one O_M",
-        d="from LOG with Dests removed once for all copies (Section 4.5); d is then put back",
-    )
-    own_copy: str = reading(
-        "KS-7",
-        "what does a process do with its own copy of a self-addressed message?",
-        default="b",
-        b="the whole of RCV",
-        c="RCV(1) and RCV(2) alone: it delivers and updates SR",
-        d="as c, and it removes its own id from the entry of the message",
-    )
-    last_delivered: str = reading(
-        "KS-14",
-        "RCV(2): what becomes of SR[k]?",
-        default="a",
-        a="t_k",
-        b="the maximum of SR[k] and t_k",
-    )
-    own_entry: str = reading(
-        "KS-32",
-        "is the message's own entry part of O_M when it is sent?",
-        default="a",
-        a="no: RCV(3) inserts it",
-        b="yes",
-    )
-    removal: str = reading(
-        "KS-34",
-        "where does RCV(3) remove j?",
-        default="a",
-        a="from O_M, before the merge",
-        b="from LOG, after the merge and before RCV(5)",
-    )
-
     def start(self, me: int, processes: int) -> KSState:
         """LOG holds an empty entry (i, 0) of every process i."""
-        senders = range(1, processes + 1)
-        LOG = {} if self.null_entries == "d" else {(s, 0): frozenset[int]() for s in senders}
+        LOG = {(s, 0): frozenset[int]() for s in range(1, processes + 1)}
         return KSState(me, 0, (0,) * processes, frozenset(LOG.items()))
 
     def send(self, state: KSState, message: Message) -> Steps:
@@ -119,15 +58,17 @@ class KS(Model):
         Dests = message.dests
         packets: tuple[Packet, ...] = ()
         clock = clock + 1  # SND(1)
-        O_M = LOG
         for d in sorted(Dests):
-            O_M = self.carried(O_M if self.copies == "c" else LOG, Dests, d)
-            own = {} if self.own_entry == "a" else {(j, clock): Dests}
-            packets += (Packet(j, d, message, frozenset({**O_M, **own}.items())),)  # SND(2) send
+            O_M = self.piggybacked_for(LOG, Dests, d)
+            packets += (Packet(j, d, message, frozenset(O_M.items())),)  # SND(2) send
         LOG = {st: D - Dests for st, D in LOG.items()}  # SND(3)
         LOG = {**LOG, (j, clock): Dests}  # SND(4)
         LOG = self.purged(LOG)  # SND(5)
         return KSState(j, clock, SR, frozenset(LOG.items())), packets
+
+    def piggybacked_for(self, LOG: Entries, Dests: frozenset[int], d: int) -> Entries:
+        """SND(2): the O_M of each destination d starts from LOG."""
+        return self.carried(LOG, Dests, d)
 
     def carried(self, O_M: Entries, Dests: frozenset[int], d: int) -> Entries:
         """O_M as SND(2) reduces it for the copy to d."""
@@ -136,12 +77,7 @@ class KS(Model):
         return O_M
 
     def reduced(self, D: frozenset[int], Dests: frozenset[int], d: int) -> frozenset[int]:
-        """The two ifs of SND(2), for one entry."""
-        if self.copies == "d":
-            return (D - Dests) | (D & {d})
-        if self.copies == "b":
-            D = D if d in D else D - Dests
-            return (D - Dests) | {d} if d in D else D
+        """The two ifs of SND(2), for one entry: Dests is removed, but d stays if it was there."""
         return (D - Dests) | {d} if d in D else D - Dests
 
     def receive(self, state: KSState, packet: Packet) -> Steps:
@@ -155,33 +91,41 @@ class KS(Model):
         return any(state.j in D and t > state.SR[m - 1] for (m, t), D in O_M)
 
     def delivered(self, state: KSState, packet: Packet) -> list[KSState]:
-        """RCV(2) to RCV(5): the states after them, one for each order of deletion that makes a difference."""
+        """RCV(2) to RCV(5): the state after them, for each of the `deleted_sets`."""
         j, clock, SR, log = state
         k, tk, Dests = packet.message
         LOG: Entries = dict(log)
         O_M: Entries = dict(packet.control)
-        latest = tk if self.last_delivered == "a" else max(SR[k - 1], tk)
-        SR = (*SR[: k - 1], latest, *SR[k:])  # RCV(2)
-        if k == j and self.own_copy != "b":
-            known = frozenset({j} if self.own_copy == "d" else ())
-            LOG = self.purged({st: D - known if st == (j, tk) else D for st, D in LOG.items()})
-            return [KSState(j, clock, SR, frozenset(LOG.items()))]
+        SR = self.with_delivery(SR, k, tk)  # RCV(2)
         O_M = {**O_M, (k, tk): Dests}  # RCV(3) insert
-        if self.removal == "a":
-            O_M = {mt: D - {j} for mt, D in O_M.items()}  # RCV(3) delete
-        delete = marked if self.deletion == "a" else in_place
-        logs = [self.merged(j, LOG, O_M, deleted) for deleted in delete(self.redundant(LOG, O_M))]
+        O_M = self.without_receiver(O_M, j)  # RCV(3) delete
+        logs = [self.merged(j, LOG, O_M, deleted) for deleted in self.deleted_sets(LOG, O_M)]
         return [KSState(j, clock, SR, frozenset(log.items())) for log in logs]
 
+    def with_delivery(self, SR: tuple[int, ...], k: int, tk: int) -> tuple[int, ...]:
+        """RCV(2): SR[k] becomes t_k."""
+        return (*SR[: k - 1], tk, *SR[k:])
+
+    def without_receiver(self, O_M: Entries, j: int) -> Entries:
+        """RCV(3): j has delivered all messages to it that O_M names."""
+        return {mt: D - {j} for mt, D in O_M.items()}
+
+    def deleted_sets(self, LOG: Entries, O_M: Entries) -> list[frozenset[Id]]:
+        """RCV(4), loop 1 marks the redundant entries and deletes them afterwards, so it has one outcome."""
+        return marked(self.redundant(LOG, O_M))
+
     def redundant(self, LOG: Entries, O_M: Entries) -> Iterator[tuple[Id, Id]]:
-        """The tests of RCV(4), loop 1: pairs of an entry to delete and the later entry that shows it."""
+        """The tests of RCV(4), loop 1: pairs of an entry to delete and the later entry that shows it.
+
+        The first test follows the paper's comment on it; the printed index is reading KS-2a.
+        """
         for m, t in O_M:
             for s, u in LOG:
-                tested = u if self.guard == "a" else t
-                if s == m and t < u and (s, tested) not in LOG:
-                    yield (m, t), (s, u)  # RCV(4) first test
-                if s == m and u < t and (m, u) not in O_M:
-                    yield (s, u), (m, t)  # RCV(4) second test
+                if s == m:
+                    if t < u and (s, t) not in LOG:
+                        yield (m, t), (s, u)  # RCV(4) first test
+                    if u < t and (m, u) not in O_M:
+                        yield (s, u), (m, t)  # RCV(4) second test
 
     def merged(self, j: int, LOG: Entries, O_M: Entries, deleted: frozenset[Id]) -> Entries:
         """The LOG that RCV(4) and RCV(5) leave at j."""
@@ -189,19 +133,14 @@ class KS(Model):
         LOG = {st: D for st, D in LOG.items() if st not in deleted}  # RCV(4) loop 1 LOG
         LOG = {st: D & O_M.get(st, D) for st, D in LOG.items()}  # RCV(4) loop 2
         LOG = {**O_M, **LOG}  # RCV(4) union
-        if self.removal == "b":
-            LOG = {st: D - {j} for st, D in LOG.items()}  # RCV(3) delete
         LOG = self.purged(LOG)  # RCV(5)
         return LOG
 
     def purged(self, L: Entries) -> Entries:
         """PURGE_NULL_ENTRIES: L without the older entries whose Dests is empty."""
-        if self.null_entries == "c":
-            return L
         newest: dict[int, int] = {}
-        if self.null_entries != "b":
-            for s, t in L:
-                newest[s] = max(t, newest.get(s, 0))
+        for s, t in L:
+            newest[s] = max(t, newest.get(s, 0))
         return {(s, t): D for (s, t), D in L.items() if D or newest.get(s) == t}
 
     def state_facts(self, state: KSState) -> frozenset[Fact]:
@@ -220,3 +159,163 @@ class KS(Model):
     def control_bytes(self, packet: Packet) -> int:
         """A process id, a clock and the ids in Dests for each entry."""
         return sum(2 + 4 + 2 * len(D) for _, D in packet.control)
+
+
+@dataclass(frozen=True)
+class KS(KSAlgorithm):
+    """The algorithm with its other readings. Each reading is a field, followed by the steps that it overrides. With
+    the default letters, every override passes the call on to `KSAlgorithm`."""
+
+    guard: str = reading(
+        "KS-2",
+        "which entry must be missing in LOG for the first test of RCV(4), loop 1?",
+        default="b",
+        a="l_{s,t'}, as our text prints it: the entry of LOG that the loop is looking at",
+        b="l_{s,t}, as the comment below the test says: the entry about the message of o",
+    )
+
+    def redundant(self, LOG: Entries, O_M: Entries) -> Iterator[tuple[Id, Id]]:
+        """KS-2a: the printed first test asks that an entry of LOG be missing in LOG, so only the second can hold."""
+        if self.guard == "a":
+            return self._redundant_by_second_test(LOG, O_M)
+        return KSAlgorithm.redundant(self, LOG, O_M)
+
+    def _redundant_by_second_test(self, LOG: Entries, O_M: Entries) -> Iterator[tuple[Id, Id]]:
+        for m, t in O_M:
+            for s, u in LOG:
+                if s == m and u < t and (m, u) not in O_M:
+                    yield (s, u), (m, t)  # RCV(4) second test
+
+    null_entries: str = reading(
+        "KS-10",
+        "which empty entries do PURGE and SND(2) delete, and are the initial entries (i,0,{}) needed?",
+        default="a",
+        a="all but the newest of each sender",
+        b="all",
+        c="none",
+        d="as a, without initial entries",
+    )
+
+    def start(self, me: int, processes: int) -> KSState:
+        """KS-10d: LOG starts empty."""
+        state = KSAlgorithm.start(self, me, processes)
+        return state._replace(LOG=frozenset()) if self.null_entries == "d" else state
+
+    def purged(self, L: Entries) -> Entries:
+        """KS-10b deletes all empty entries, and KS-10c none."""
+        if self.null_entries == "b":
+            return {st: D for st, D in L.items() if D}
+        if self.null_entries == "c":
+            return L
+        return KSAlgorithm.purged(self, L)
+
+    deletion: str = reading(
+        "KS-16",
+        "when does RCV(4), loop 1 delete?",
+        default="a",
+        a="after the loop",
+        b="during the loop, with the pairs in any order",
+    )
+
+    def deleted_sets(self, LOG: Entries, O_M: Entries) -> list[frozenset[Id]]:
+        """KS-16b: one outcome for each order of the pairs that makes a difference."""
+        if self.deletion == "b":
+            return in_place(self.redundant(LOG, O_M))
+        return KSAlgorithm.deleted_sets(self, LOG, O_M)
+
+    copies: str = reading(
+        "KS-6",
+        "SND(2): what does the copy to each destination start from, and how are the two ifs tested?",
+        default="a",
+        a="from LOG; membership is tested once",
+        b="from LOG; the ifs run one after the other, on the changed set",
+        c="from the copy to the previous destination, in ascending order: all share one O_M",
+        d="from LOG with Dests removed once for all copies (Section 4.5); d is then put back",
+    )
+
+    def reduced(self, D: frozenset[int], Dests: frozenset[int], d: int) -> frozenset[int]:
+        """KS-6b and KS-6d: two other ways to compute the same set."""
+        if self.copies == "b":
+            D = D if d in D else D - Dests
+            return (D - Dests) | {d} if d in D else D
+        if self.copies == "d":
+            return (D - Dests) | (D & {d})
+        return KSAlgorithm.reduced(self, D, Dests, d)
+
+    def piggybacked_for(self, LOG: Entries, Dests: frozenset[int], d: int) -> Entries:
+        """KS-6c: O_M has already been reduced for the destinations before d."""
+        O_M = LOG
+        if self.copies == "c":
+            for earlier in sorted(Dests):
+                if earlier < d:
+                    O_M = self.carried(O_M, Dests, earlier)
+        return KSAlgorithm.piggybacked_for(self, O_M, Dests, d)
+
+    own_copy: str = reading(
+        "KS-7",
+        "what does a process do with its own copy of a self-addressed message?",
+        default="b",
+        b="the whole of RCV",
+        c="RCV(1) and RCV(2) alone: it delivers and updates SR",
+        d="as c, and it removes its own id from the entry of the message",
+    )
+
+    def delivered(self, state: KSState, packet: Packet) -> list[KSState]:
+        """KS-7c and KS-7d: the own copy is not merged into LOG."""
+        if self.own_copy == "b" or packet.message.sender != state.j:
+            return KSAlgorithm.delivered(self, state, packet)
+        j, clock, SR, log = state
+        tk = packet.message.number
+        SR = self.with_delivery(SR, j, tk)  # RCV(2)
+        known = frozenset({j} if self.own_copy == "d" else ())
+        LOG = self.purged({st: D - known if st == (j, tk) else D for st, D in dict(log).items()})
+        return [KSState(j, clock, SR, frozenset(LOG.items()))]
+
+    last_delivered: str = reading(
+        "KS-14",
+        "RCV(2): what becomes of SR[k]?",
+        default="a",
+        a="t_k",
+        b="the maximum of SR[k] and t_k",
+    )
+
+    def with_delivery(self, SR: tuple[int, ...], k: int, tk: int) -> tuple[int, ...]:
+        """KS-14b: SR[k] never decreases."""
+        latest = max(SR[k - 1], tk) if self.last_delivered == "b" else tk
+        return KSAlgorithm.with_delivery(self, SR, k, latest)
+
+    own_entry: str = reading(
+        "KS-32",
+        "is the message's own entry part of O_M when it is sent?",
+        default="a",
+        a="no: RCV(3) inserts it",
+        b="yes",
+    )
+
+    def sent(self, state: KSState, message: Message) -> tuple[KSState, tuple[Packet, ...]]:
+        """KS-32b: every copy also carries the entry of its own message."""
+        after, packets = KSAlgorithm.sent(self, state, message)
+        if self.own_entry == "b":
+            own = {(after.j, after.clock): message.dests}
+            packets = tuple(copy._replace(control=frozenset({**dict(copy.control), **own}.items())) for copy in packets)
+        return after, packets
+
+    removal: str = reading(
+        "KS-34",
+        "where does RCV(3) remove j?",
+        default="a",
+        a="from O_M, before the merge",
+        b="from LOG, after the merge and before RCV(5)",
+    )
+
+    def without_receiver(self, O_M: Entries, j: int) -> Entries:
+        """KS-34b: j stays in O_M until the merge."""
+        return O_M if self.removal == "b" else KSAlgorithm.without_receiver(self, O_M, j)
+
+    def merged(self, j: int, LOG: Entries, O_M: Entries, deleted: frozenset[Id]) -> Entries:
+        """KS-34b: j is removed from the merged LOG, and RCV(5) deletes the entries that this makes empty."""
+        LOG = KSAlgorithm.merged(self, j, LOG, O_M, deleted)
+        if self.removal == "b":
+            LOG = KSAlgorithm.without_receiver(self, LOG, j)  # RCV(3) delete
+            LOG = self.purged(LOG)  # RCV(5)
+        return LOG

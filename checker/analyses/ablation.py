@@ -128,7 +128,11 @@ class Ablation:
         own = [cls for cls in type(self.model).__mro__ if cls.__module__ == type(self.model).__module__]
         self.steps = find_labelled_steps(self.module.source, self.module.file, find_label_owners(self.model))
         inherited = [cls for cls in type(self.model).__mro__ if cls not in own and cls is not Model]
-        self.bases = [cls.__name__ for cls in inherited if issubclass(cls, Model)]
+        by_module: dict[str, str] = {}  # one name for each file is enough to find the inherited labels
+        for cls in inherited:
+            if issubclass(cls, Model):
+                by_module.setdefault(cls.__module__, cls.__name__)
+        self.bases = list(by_module.values())
         self.requested = properties
         self.checked = properties
         self.measures_sizes = measures_sizes

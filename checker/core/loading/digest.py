@@ -15,9 +15,18 @@ from ..external import ExternalProgram
 from . import LoadedModel
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
-DIGESTED_INTERFACE = Path(__file__).with_name("digested_interface.txt")
-"""The text that stands for models/interface.py in every digest: that of the release which first stored digests. It
-never changes, so a new docstring or hook in the interface does not make stored results look out of date."""
+DIGESTED_FOLDER = Path(__file__).with_name("digested")
+"""Released texts of files in models/, which stand for today's files in digests. They never change, so that a file can
+be rewritten without making stored results look out of date."""
+EQUIVALENT_SOURCES = {
+    "gk.py": "01b64ae955ba067d",
+    "jang.py": "9fc821b99be4bd9a",
+    "ks.py": "8b3be6f9789a37d4",
+    "rst.py": "4e4ca8f73381d643",
+    "sa.py": "8f4199fa612c6fa2",
+}
+"""For each rewritten model, the `source_hash` of the text that behaves like its released one. Any other text of the
+file goes into the digest itself. tests/models/test_rewritten_models.py compares the two texts step by step."""
 
 
 def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
@@ -49,9 +58,24 @@ def model_digest(model: Model) -> str:
         return model.digest
     hasher = hashlib.sha256(_format_configuration(model).encode())
     for file in sorted(_source_files(model), key=lambda path: path.name):
-        text = (DIGESTED_INTERFACE if file == MODELS_FOLDER / "interface.py" else file).read_bytes()
-        hasher.update(file.name.encode() + b"\0" + text + b"\0")
+        hasher.update(file.name.encode() + b"\0" + _read_digested_text(file) + b"\0")
     return hasher.hexdigest()[:16]
+
+
+def source_hash(text: bytes) -> str:
+    """Return sixteen hexadecimal digits that identify the text of one file."""
+    return hashlib.sha256(text).hexdigest()[:16]
+
+
+def _read_digested_text(file: Path) -> bytes:
+    """Return the text that stands for a source file in a digest: its own, or the released text that it replaces."""
+    text = file.read_bytes()
+    if file.parent != MODELS_FOLDER:
+        return text
+    # The interface holds no algorithm, so a new docstring or hook in it changes no model.
+    if file.name == "interface.py" or EQUIVALENT_SOURCES.get(file.name) == source_hash(text):
+        return (DIGESTED_FOLDER / f"{file.stem}.txt").read_bytes()
+    return text
 
 
 def _format_configuration(model: Model) -> str:

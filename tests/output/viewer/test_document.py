@@ -62,7 +62,7 @@ def test_the_statements_that_ran_are_those_of_the_paper(rst_1b):
     ]
     assert [list(labels) for labels in statements_by_step] == [["s1", "s2"], ["d1", "d2", "d3", "d4", "d5"]] * 2
     assert statements_by_step[3]["d2"] == ["delivered = (packet.message,)"]
-    assert statements_by_step[3]["d4"] == ["ST = incremented(ST, i, counted)"]  # the other way to read d4 did not run
+    assert statements_by_step[3]["d4"] == ["ST = incremented(ST, i, Dests)"]  # the other way to read d4 did not run
 
 
 @pytest.mark.parametrize("model", ["ks", "jang", "gk", "sa", "rst", "bss", "ses", "prs", "psync", "ks-hardware"])
