@@ -29,6 +29,9 @@ from .readers.sentences import parse_sentence_line
 from .readers.vocabulary import Vocabulary
 from .tables import DELIVER, OTHER, SEND, shorten
 
+TICK_WEIGHT, LEADER_WEIGHT, NAME_WEIGHT = 4.0, 2.0, 0.1
+"""The weights of the signs that a host owns a clock entry. Each outweighs those after it together."""
+
 
 def infer_entry_owners(clocks: Mapping[str, Sequence[list[int]]], width: int) -> list[str]:
     """Return the host that owns each entry of array clocks such as [1, 0, 2], given each host's clocks in order.
@@ -37,17 +40,25 @@ def infer_entry_owners(clocks: Mapping[str, Sequence[list[int]]], width: int) ->
     """
     from scipy.optimize import linear_sum_assignment
 
-    hosts = sorted(clocks, key=lambda host: re.sub(r"\d+", lambda digits: digits[0].zfill(20), host))[: 2 * width]
-    steps = [np.diff(np.array(clocks[host]), axis=0, prepend=0) for host in hosts]
+    hosts = sorted(clocks, key=_natural_order)[: 2 * width]  # the limit keeps the assignment problem small
+    # Each array below has a row for each host, and a column for each entry.
     largest = np.array([np.max(clocks[host], axis=0) for host in hosts])
-    ticks = np.array([(step > 0).all(axis=0) * (1 + (step == 1).mean(axis=0)) for step in steps])
-    score = 2.0 * (largest == largest.max(axis=0)) + 0.1 * np.eye(len(hosts), width)
-    if ticks.any(axis=1).all():  # the clocks of causal broadcast do not tick at a delivery
-        score += 4 * ticks
+    is_leader = largest == largest.max(axis=0)
+    score = np.where(is_leader, LEADER_WEIGHT, 0.0) + NAME_WEIGHT * np.eye(len(hosts), width)
+    steps = [np.diff(np.array(clocks[host]), axis=0, prepend=0) for host in hosts]
+    always_grows = np.array([(step > 0).all(axis=0) for step in steps])
+    if always_grows.any(axis=1).all():  # the clocks of causal broadcast do not tick at a delivery
+        share_of_unit_steps = np.array([(step == 1).mean(axis=0) for step in steps])
+        score += np.where(always_grows, TICK_WEIGHT * (1 + share_of_unit_steps), 0.0)
     names = [f"entry {i + 1}" for i in range(width)]
     for host, entry in zip(*linear_sum_assignment(score, maximize=True), strict=True):
         names[entry] = hosts[host]
     return names
+
+
+def _natural_order(name: str) -> str:
+    """Return a key by which P2 sorts before P10."""
+    return re.sub(r"\d+", lambda digits: digits[0].zfill(20), name)
 
 
 def event_texts(table: pa.Table) -> list[str]:
@@ -66,7 +77,7 @@ def add_ids_from_texts(table: pa.Table, words: Vocabulary, receiving: Sequence[i
     ids = [record["message"] if kind else None for record, kind in zip(records, kinds, strict=True)]
     sent = [id for id, kind in zip(ids, kinds, strict=True) if kind == SEND]
     are_ids_valid = sent and len(set(sent)) == len(sent) and set(ids) <= {*sent, None}
-    if not are_ids_valid or any(kinds[row] <= SEND for row in receiving):
+    if not are_ids_valid or any(kinds[row] in (OTHER, SEND) for row in receiving):
         return None
     hosts = set(table["process"].to_pylist())
     named = (parse_process_list(record.get("destinations")) for record in records)
@@ -140,10 +151,13 @@ def _parse_clocks(table: pa.Table) -> list[dict[str, int] | str]:
         if isinstance(clock, list) and len(clock) == width > 0:
             arrays.setdefault(host, []).append(clock)
     names = infer_entry_owners(arrays, width) if arrays else []
-    unlike = "the clock has another form or length than the others"
-    return [
-        (dict(zip(names, c, strict=True)) if len(c) == width else unlike) if isinstance(c, list) else c for c in clocks
-    ]
+
+    def name_entries(clock: list[int]) -> dict[str, int] | str:
+        if len(clock) != width:
+            return "the clock has another form or length than the others"
+        return dict(zip(names, clock, strict=True))
+
+    return [name_entries(clock) if isinstance(clock, list) else clock for clock in clocks]
 
 
 def _spelling_hint(name: str, others: Iterable[str], inference: Inference) -> str:
@@ -158,7 +172,9 @@ def _report_possibly_overtaken(table: pa.Table, words: Vocabulary, inference: In
     texts = event_texts(table)
     verbs = Counter(words.find_verb(texts[row]) for row in inference.sources)
     receipts = {verb for verb in verbs if verb and words.kind(verb) != SEND}
-    for event in inference.without_news if receipts else ():
+    if not receipts:
+        return
+    for event in inference.without_news:
         if words.find_verb(texts[event.row]) in receipts:
             text = f"`{shorten(texts[event.row])}` brings {shorten(event.host)} nothing new: was it overtaken?"
             inference.report(event, "nothing-new", text)
@@ -201,7 +217,9 @@ def _infer_host_receipts(events: list[ClockEvent], inference: Inference) -> None
                     inference.counts["several messages received in one event"] += 1
         elif before is not None:
             inference.counts["events that took nothing over"] += 1
-            inference.without_news += [event] * (sum(known.values()) > before.own)
+            has_heard_from_others = sum(known.values()) > before.own  # else nothing can have overtaken a message
+            if has_heard_from_others:
+                inference.without_news.append(event)
         before = event
 
 
@@ -227,9 +245,14 @@ def _find_sources(event: ClockEvent, news: dict[str, int], inference: Inference)
     """Return the events that `event` received from: the newly known events that no other of them already knew."""
     hosts, events = inference.hosts, {q: inference.by_own.get((q, k)) for q, k in news.items()}
     known = {q: source.clock for q, source in events.items() if source is not None}
+
+    def is_relayed(q: str, r: str) -> bool:
+        """Return whether the news of host q came with that of host r, and not the other way round."""
+        return r != q and known[r].get(q, 0) >= news[q] and known.get(q, {}).get(r, 0) < news[r]
+
     direct = []
     for q, k in news.items():
-        if any(r != q and clock.get(q, 0) >= k and known.get(q, {}).get(r, 0) < news[r] for r, clock in known.items()):
+        if any(is_relayed(q, r) for r in known):
             continue
         if (source := events[q]) is not None:
             direct.append(source)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from heapq import heappop, heappush
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -23,6 +23,26 @@ SETTLES, STARTS = range(2)
 Order = Literal["possible", "certain"]
 
 
+class _Event(NamedTuple):
+    """A send or delivery. The times are ticks; see the columns of the same names in `tables.EVENTS`."""
+
+    process: int
+    message: int
+    is_send: bool
+    tick: int
+    request: int
+    request_start: int
+    settled: int
+
+
+class _Due(NamedTuple):
+    """An entry in the agenda of a process: at `tick`, an event `SETTLES`, or its request `STARTS`."""
+
+    tick: float
+    what: int
+    event: int  # an index into the events
+
+
 def split_threads(flow: CausalFlow, table: pa.Table, order: Order) -> CausalFlow:
     """Return the flow with the order between requests weakened. `table` has the `EVENTS` rows, which come from spans.
 
@@ -30,48 +50,93 @@ def split_threads(flow: CausalFlow, table: pa.Table, order: Order) -> CausalFlow
     has settled before its request started, and sends with equal times have no order.
     """
     columns = (table[name].to_numpy()[flow.event].tolist() for name in ("tick", "request", "request_start", "settled"))
-    events = list(zip(flow.process.tolist(), flow.message.tolist(), flow.is_send.tolist(), *columns, strict=True))
-    agendas: dict[int, list[tuple[float, int, int]]] = defaultdict(list)  # by process: time, what happens, event
-    unsettled: Counter[int] = Counter()
-    for i, (process, _, _, time, request, start, _) in enumerate(events):
-        if not unsettled[request]:
-            heappush(agendas[process], (min(start, time), STARTS, i))
-        unsettled[request] += 1
-    loads: dict[int, list[int]] = defaultdict(lambda: [0] * MAX_THREADS)  # by process: the requests on each thread
-    threads: dict[int, int] = {}  # by request
-    last_sends: dict[int, tuple[int, int]] = {}  # by thread: time and number
-    rows: list[tuple[int, int, bool]] = []
-    sender, number = flow.sender.tolist(), flow.number.tolist()
-
-    def synchronise(hub: int, thread: int) -> None:
-        rows.extend([(hub, len(sender), True), (thread, len(sender), False)])
-        sender.append(hub)
-        number.append(1)
-
-    for i, (process, message, is_send, time, request, _, settled) in enumerate(events):
-        agenda, load, first = agendas[process], loads[process], process * (MAX_THREADS + 1)
-        hub = first + MAX_THREADS
-        while request not in threads or (agenda and agenda[0][:2] <= (time, SETTLES)):
-            _, what, j = heappop(agenda)
-            other = events[j][4]
-            if what == STARTS:
-                threads[other] = first + load.index(min(load))
-                load[threads[other] - first] += 1
-                synchronise(hub, threads[other])
-            else:
-                rows.append((hub, events[j][1], False))
-                unsettled[other] -= 1
-                load[threads[other] - first] -= not unsettled[other]
-        thread = threads[request]
-        if order == "possible":
-            synchronise(hub, thread)
-        elif is_send:
-            if last_sends.get(thread, (None,))[0] != time:
-                last_sends[thread] = time, number[message]
-            number[message], settled = last_sends[thread][1], max(settled, time + 0.5)
-        if is_send:
-            sender[message] = thread
-        rows.append((thread, message, is_send))
-        heappush(agenda, (settled, SETTLES, i))
-    parts = (*zip(*rows, strict=True), sender, number)
+    rows = zip(flow.process.tolist(), flow.message.tolist(), flow.is_send.tolist(), *columns, strict=True)
+    scheduler = _Scheduler(flow, list(map(_Event._make, rows)), order)
+    for index in range(len(scheduler.events)):
+        scheduler.run_event(index)
+    parts = (*zip(*scheduler.rows, strict=True), scheduler.sender, scheduler.number)
     return CausalFlow(flow.event[:0], *(np.array(part, np.int32) for part in parts))
+
+
+def _first_thread(process: int) -> int:
+    """Each process owns `MAX_THREADS` consecutive numbers for its threads, and the next one for its hub."""
+    return process * (MAX_THREADS + 1)
+
+
+def _hub(process: int) -> int:
+    return _first_thread(process) + MAX_THREADS
+
+
+class _Scheduler:
+    """Assigns requests to threads, and writes the new flow as `rows` of a thread or hub, a message and `is_send`."""
+
+    def __init__(self, flow: CausalFlow, events: list[_Event], order: Order) -> None:
+        self.events, self.order = events, order
+        self.rows: list[tuple[int, int, bool]] = []
+        self.sender: list[int] = flow.sender.tolist()  # these two grow by the messages from the hubs
+        self.number: list[int] = flow.number.tolist()
+        self.agendas: dict[int, list[_Due]] = defaultdict(list)  # a heap for each process
+        self.unsettled: Counter[int] = Counter()  # the events of each request
+        for index, event in enumerate(events):
+            if event.request not in self.unsettled:
+                heappush(self.agendas[event.process], _Due(min(event.request_start, event.tick), STARTS, index))
+            self.unsettled[event.request] += 1
+        self.loads: dict[int, list[int]] = defaultdict(lambda: [0] * MAX_THREADS)  # by process: requests per thread
+        self.threads: dict[int, int] = {}  # by request
+        self.last_sends: dict[int, _Event] = {}  # by thread: the first send at the latest tick
+
+    def run_event(self, index: int) -> None:
+        """Put an event on the thread of its request, after all that is due before it."""
+        event = self.events[index]
+        agenda = self.agendas[event.process]
+        while event.request not in self.threads or (agenda and _is_before(agenda[0], event)):
+            due = heappop(agenda)
+            if due.what == STARTS:
+                self._start_request(self.events[due.event])
+            else:
+                self._settle(self.events[due.event])
+        thread = self.threads[event.request]
+        settled: float = event.settled
+        if self.order == "possible":
+            self._synchronise(event.process, thread)
+        elif event.is_send:
+            self._tie_simultaneous_sends(event, thread)
+            settled = max(settled, event.tick + 0.5)  # a request that starts at this very tick does not follow it
+        if event.is_send:
+            self.sender[event.message] = thread
+        self.rows.append((thread, event.message, event.is_send))
+        heappush(agenda, _Due(settled, SETTLES, index))
+
+    def _start_request(self, event: _Event) -> None:
+        load = self.loads[event.process]
+        idlest = load.index(min(load))
+        load[idlest] += 1
+        self.threads[event.request] = _first_thread(event.process) + idlest
+        self._synchronise(event.process, self.threads[event.request])
+
+    def _settle(self, event: _Event) -> None:
+        """Let the hub learn of an event by delivering its message. A request's last event frees its thread."""
+        self.rows.append((_hub(event.process), event.message, False))
+        self.unsettled[event.request] -= 1
+        if not self.unsettled[event.request]:
+            self.loads[event.process][self.threads[event.request] - _first_thread(event.process)] -= 1
+
+    def _synchronise(self, process: int, thread: int) -> None:
+        """Let a thread learn all that its hub knows, through a new message."""
+        message = len(self.sender)
+        self.sender.append(_hub(process))
+        self.number.append(1)
+        self.rows += [(_hub(process), message, True), (thread, message, False)]
+
+    def _tie_simultaneous_sends(self, send: _Event, thread: int) -> None:
+        """Give a thread's sends at one tick the same number, so that they have no order."""
+        last = self.last_sends.get(thread)
+        if last is not None and last.tick == send.tick:
+            self.number[send.message] = self.number[last.message]
+        else:
+            self.last_sends[thread] = send
+
+
+def _is_before(due: _Due, event: _Event) -> bool:
+    """At the event's own tick, what settles comes before it, and what starts comes after it."""
+    return due.tick < event.tick or (due.tick == event.tick and due.what == SETTLES)

@@ -188,10 +188,12 @@ def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any] | None
             continue
         arrived[p].append(in_transit.pop((message.sender, message.number, p)))
         before = len(arrived[p])
-        if (retries := retries + before - 1) > MAX_MODEL_RETRIES:
+        retries += before - 1  # the packets that were waiting are offered again
+        if retries > MAX_MODEL_RETRIES:
             return None
         states[p] = _deliver_ready(model, states[p], arrived[p])
-        held += len(arrived[p]) >= before
+        if len(arrived[p]) == before:  # nothing was delivered, so the new packet waits
+            held += 1
     return _summarise_costs(units, sizes, held)
 
 

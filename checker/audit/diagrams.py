@@ -20,7 +20,8 @@ from precede.checker.render import draw_diagram
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.version import TOOL
 from precede.models import Message
-from .causal_chains import find_smallest_causal_pair, link_pair
+from .causal_chains import ViolatingPair, find_smallest_causal_pair, link_pair
+from .crowns import Crown
 from .documents import DocumentBuilder, format_violation
 from .execution import Execution
 from .execution_analysis import link_handlers
@@ -66,33 +67,44 @@ def draw_diagrams(builder: DocumentBuilder, limit: int) -> list[Diagram]:
 def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
     """Return scenes for the smallest violating pairs, the first `limit` early deliveries, and the crown."""
     analysis = builder.analysis
-    execution, paired, order = analysis.execution, analysis.paired, analysis.order
-    if execution is None or paired is None or order is None:
+    execution, paired = analysis.execution, analysis.paired
+    if execution is None or paired is None or analysis.order is None:
         return []
-    scenes: list[Scene] = []
-    pairs = {pair.early: pair for pair in (analysis.causal_pair,) if pair}  # first, since the headline names it
-    if analysis.fifo_pair:
-        pairs.setdefault(analysis.fifo_pair.early, analysis.fifo_pair)
-    for i, copy in enumerate(analysis.early[:limit].tolist()):
-        until = int(builder.delays.until[i])
-        if copy not in pairs and analysis.held is None:
-            pairs[copy] = link_handlers(analysis, analysis.check.early, i)
-        elif copy not in pairs and until < 0:
-            pairs[copy] = find_smallest_causal_pair(execution, paired, order, analysis.early[i : i + 1])
-        elif copy not in pairs:
-            pairs[copy] = link_pair(execution, paired, order, copy, int(execution.message[until]), False)
+    pairs: dict[int, ViolatingPair] = {}  # by the early copy
+    for smallest in filter(None, (analysis.causal_pair, analysis.fifo_pair)):  # the headline names the first
+        pairs.setdefault(smallest.early, smallest)
+    for index, copy in enumerate(analysis.early[:limit].tolist()):
+        if copy not in pairs:
+            pairs[copy] = _explain_early_delivery(builder, index)
+    scenes = []
     for copy, pair in pairs.items():
         early, text = int(paired.message_of[copy]), format_violation(builder.describe_pair(pair) or {})
+        _, late_delivery = pair.deliveries or (-1, -1)
+        replica = int(execution.process[late_delivery]) if late_delivery >= 0 else -1
         involved = (pair.late, early, *pair.chain)
-        replica = int(execution.process[pair.deliveries[1]]) if pair.deliveries and pair.deliveries[1] >= 0 else -1
         scenes.append(Scene("CausalOrder", text, involved, early, pair.late, int(paired.to[copy]), replica))
-    if analysis.crown and len(scenes) < limit + 1:
-        crown = analysis.crown
-        names = ", ".join(shorten(execution.message_name(m)) for m in crown.messages[:4])
-        text = f"a crown of {len(crown.messages)}: {names}: the send of each comes before a delivery of the next"
-        involved = tuple(dict.fromkeys([*crown.messages, *(m for part in crown.chains for m in part)]))
-        scenes.insert(2, Scene("Synchronous", text, involved, crown.messages[0], crown.messages[1], -1))
+    if analysis.crown and len(scenes) <= limit:
+        scenes.insert(2, _describe_crown(execution, analysis.crown))  # behind the two smallest pairs
     return scenes
+
+
+def _explain_early_delivery(builder: DocumentBuilder, index: int) -> ViolatingPair:
+    """Return a message that the early delivery with this index has overtaken, with the chain between them."""
+    analysis, until = builder.analysis, int(builder.delays.until[index])
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    assert execution is not None and paired is not None and order is not None
+    if analysis.held is None:  # the check of handlers has found it
+        return link_handlers(analysis, analysis.check.early, index)
+    if until < 0:  # the overtaken message is never delivered, so it must be searched for
+        return find_smallest_causal_pair(execution, paired, order, analysis.early[index : index + 1])
+    return link_pair(execution, paired, order, int(analysis.early[index]), int(execution.message[until]), False)
+
+
+def _describe_crown(execution: Execution, crown: Crown) -> Scene:
+    names = ", ".join(shorten(execution.message_name(m)) for m in crown.messages[:4])
+    text = f"a crown of {len(crown.messages)}: {names}: the send of each comes before a delivery of the next"
+    involved = tuple(dict.fromkeys([*crown.messages, *(m for chain in crown.chains for m in chain)]))
+    return Scene("Synchronous", text, involved, crown.messages[0], crown.messages[1], process=-1)
 
 
 def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
@@ -125,6 +137,7 @@ def _select_excerpt(
     own = [int(paired.send[m]) for m in scene.messages]
     own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
     ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})
+    # The context is what the same processes send to each other in between, and the deliveries of that.
     chosen, sent, count = set(ranks), set(scene.messages), 0
     for rank in range(ranks[0], min(ranks[-1], ranks[0] + MAX_SCANNED_EVENTS)):
         e = int(order.events[rank])

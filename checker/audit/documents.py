@@ -39,7 +39,8 @@ def compute_delays(analysis: Analysis) -> Delays:
     if execution is None or paired is None or not len(analysis.early):
         nothing = np.zeros(0, np.int64)
         return Delays(nothing, nothing, np.zeros(0))
-    between = (paired.position[until] - paired.position[here]) * (execution.process[until] == execution.process[here])
+    is_local = execution.process[until] == execution.process[here]  # the events of two replicas cannot be counted off
+    between = np.where(is_local, paired.position[until] - paired.position[here], 0)
     time = np.where(until >= 0, execution.time[until] - execution.time[here], np.nan)
     time = np.where(np.abs(execution.time[here]) > 1e9, time.round(6), time)  # the precision of seconds since 1970
     return Delays(until, np.where(until >= 0, between, -1), time)
@@ -256,7 +257,7 @@ def format_violation(pair: dict[str, Any]) -> str:
     else:
         why = f"although {sender} sent {early} after seeing {chain[-1]}, which causally follows {late}"
     other = (pair["late_delivered"] or pair)["process"]
-    where = f" at {_display_name('process', other)}" * (other != pair["process"])
+    where = "" if other == pair["process"] else f" at {_display_name('process', other)}"
     return f"{early} was delivered at {_display_name('process', pair['process'])} before {late}{where}, {why}"
 
 

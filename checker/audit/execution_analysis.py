@@ -143,27 +143,7 @@ def analyse_execution(
     `rules.order` says how to order each process's events: "lines", "time", or None for lines, cross-checked with times.
     """
     analysis, words, rules = Analysis(name, "incomplete"), words or Vocabulary(), rules or OrderRules()
-    kinds = table["kind"].to_numpy()
-    if (kinds < OTHER).any():
-        broken = table.filter(kinds == BROKEN)
-        codes = pc.fill_null(broken["word"], "broken-line")
-        for code in pc.unique(codes).to_pylist():
-            _report_rows(analysis, broken.filter(pc.equal(codes, code)), code, "{text}")
-        table = table.filter(kinds >= OTHER)
-    _report_missing_kinds(analysis, table, words)
-    if (kinds == UNCLEAR).any():
-        table = _unclear_to_other(table)
-    if table["sequence"].null_count < table.num_rows:
-        table = table.sort_by("sequence")
-    elif rules.order is None and table["end"].null_count < table.num_rows and not table["time"].null_count:
-        table = _sort_by_time(table)  # a handler's line is written at its end
-    elif rules.order is None and not table["time"].null_count and _is_newest_first(table["time"].to_numpy()):
-        table = _sort_by_time(table)
-    if rules.order == "time":
-        untimed = table.filter(pc.and_(pc.is_null(table["time"]), pc.is_valid(table["message"])))
-        _report_rows(analysis, untimed, "time-order", "an event without a time; it stays behind the line before it")
-        table = _sort_by_time(table)
-    table = split_replicas(table)
+    table = split_replicas(_sort_events(analysis, _remove_unusable_rows(analysis, table, words), rules))
     execution, table = _find_messages(analysis, table, words) if table.num_rows else (None, table)
     if execution is None:
         return analysis
@@ -180,6 +160,34 @@ def analyse_execution(
     if analysis.handlers and not analysis.is_violated:
         analysis.why_no_pairs = find_cause(analysis.handlers, analysis.check, analysis.by_clocks)
     return analysis
+
+
+def _remove_unusable_rows(analysis: Analysis, table: pa.Table, words: Vocabulary) -> pa.Table:
+    """Report and remove the broken lines, and turn the events without a known verb into local events."""
+    kinds = table["kind"].to_numpy()
+    if (kinds < OTHER).any():
+        broken = table.filter(kinds == BROKEN)
+        codes = pc.fill_null(broken["word"], "broken-line")
+        for code in pc.unique(codes).to_pylist():
+            _report_rows(analysis, broken.filter(pc.equal(codes, code)), code, "{text}")
+        table = table.filter(kinds >= OTHER)
+    _report_missing_kinds(analysis, table, words)
+    return _unclear_to_other(table) if (kinds == UNCLEAR).any() else table
+
+
+def _sort_events(analysis: Analysis, table: pa.Table, rules: OrderRules) -> pa.Table:
+    """Put the events in the order in which they happened, where that is not the order of the lines."""
+    if table["sequence"].null_count < table.num_rows:  # they come from spans
+        table = table.sort_by("sequence")
+    elif rules.order is None and not table["time"].null_count:
+        has_handlers = table["end"].null_count < table.num_rows  # a handler's line is written at its end
+        if has_handlers or _is_newest_first(table["time"].to_numpy()):
+            table = _sort_by_time(table)
+    if rules.order == "time":
+        untimed = table.filter(pc.and_(pc.is_null(table["time"]), pc.is_valid(table["message"])))
+        _report_rows(analysis, untimed, "time-order", "an event without a time; it stays behind the line before it")
+        table = _sort_by_time(table)
+    return table
 
 
 def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> tuple[Execution | None, pa.Table]:
@@ -304,54 +312,87 @@ def _check_order(analysis: Analysis, execution: Execution, table: pa.Table, rule
 
 def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     """Check the attempts that count, and make them the deliveries of the execution."""
-    e, rules, per_key = handlers.execution, handlers.rules, bool(handlers.rules.key)
-    chosen = handlers.choose(per_key, rules.attempt == "last")
+    rules, per_key = handlers.rules, bool(handlers.rules.key)
+    chosen = handlers.choose(per_key, last=rules.attempt == "last")
     check = analysis.check = handlers.check(chosen, per_key)
-
-    def report(code: str, pairs: Pairs, text: str) -> None:
-        for event, _, other in zip(*pairs.select(np.arange(min(len(pairs.event), MAX_LISTED))), strict=True):
-            names = (shorten(e.message_name(int(m))) for m in (e.message[event], other))
-            analysis.report_at(e, event, code, text.format(*names))
-        if len(pairs.event):
-            analysis.problem_counts[code] = len(pairs.event)
-
-    report("never-handled", check.skipped, "{} is handled, but the earlier {} never is")
-    report("concurrent", check.concurrent, "{} is handled before {}, which may be the earlier one")
-    if 1 < len(chosen) == check.not_compared["failed"] + check.not_compared.get("keyless", 0):
-        analysis.report_at(e, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")
+    _report_pairs(analysis, handlers, "never-handled", check.skipped, "{} is handled, but the earlier {} never is")
+    text = "{} is handled before {}, which may be the earlier one"
+    _report_pairs(analysis, handlers, "concurrent", check.concurrent, text)
+    left_out = check.not_compared["failed"] + check.not_compared.get("keyless", 0)
+    if left_out == len(chosen) > 1:
+        analysis.report_at(handlers.execution, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")
     if per_key:
         _report_other_keys(analysis, handlers)
     else:
-        if not len(handlers.keys):
-            report("overlap", check.races, "the handler of {} ends before that of the earlier {}")
+        if not len(handlers.keys):  # if the log has keys, `key_check` tells whether the overlap matters
+            text = "the handler of {} ends before that of the earlier {}"
+            _report_pairs(analysis, handlers, "overlap", check.races, text)
         check.races = Pairs()
-    is_untimed = np.isnan(handlers.start[check.undecided.event] + handlers.start[check.undecided.other])
-    report("no-times", check.undecided.select(is_untimed), "{} and {} are handled by different replicas")
-    text = f"{{}} and {{}} are handled by replicas whose clocks differ by {handlers.contradiction:.3g} s or more"
-    code, text = ("clock-skew", text) if np.isinf(handlers.skew) else ("within-skew", "{} and {} are too close")
-    report(code, check.undecided.select(~is_untimed), text)
-    if rules.attempt == "successful" and not np.array_equal(last := handlers.choose(per_key, True), chosen):
-        other = handlers.check(last, per_key)
-        found = join_pairs(other.early, other.concurrent, *(other.races, other.undecided) * per_key)
-        known = np.concatenate([check.early.event, check.races.event, check.undecided.event])
-        found = found.select(~np.isin(found.event, known))
-        report("delivered-twice", found, "{} is not in order with the last delivery of {}")
-        check.undecided = join_pairs(check.undecided, found)
+    _report_undecided(analysis, handlers)
+    if rules.attempt == "successful":
+        _report_repeated_successes(analysis, handlers, chosen)
     check.undecided = join_pairs(check.undecided, check.skipped, check.concurrent)
-    fault, kind = handlers.paired.fault.copy(), e.kind.copy()
-    fault[handlers.attempts] = 0
-    if len(chosen) < len(handlers.attempts):
-        fault[fault == message_pairs.RECEIVED_TWICE] = 0
-        copy = e.message.astype(np.int64) * len(e.processes) + e.process
-        dropped = np.setdiff1d(handlers.attempts, chosen)
-        kind[(kind == RECEIVE) & np.isin(copy, np.setdiff1d(copy[dropped], copy[chosen]))] = kind[dropped] = OTHER
-        analysis.execution = replace(e, kind=kind)
-        analysis.paired = pair_messages(analysis.execution)
-        which = "first successful" if rules.attempt == "successful" else rules.attempt
-        analysis.notes.append(f"the {which} attempt of each message counts; other attempts: {len(dropped):,}")
-    _report_faults(analysis, e, handlers.paired._replace(fault=fault))
+    _keep_only(analysis, handlers, chosen)
     analysis.early, analysis.early_fifo = (_find_copies(analysis, pairs) for pairs in (check.early, check.early_fifo))
     analysis.overtook_undelivered = int((check.early.other < 0).sum())
+
+
+def _report_pairs(analysis: Analysis, handlers: Handlers, code: str, pairs: Pairs, text: str) -> None:
+    """Report a problem for each pair. `text` has a `{}` for the delivered message, and one for the other."""
+    execution = handlers.execution
+    for event, other in zip(pairs.event[:MAX_LISTED], pairs.message[:MAX_LISTED], strict=True):
+        names = (shorten(execution.message_name(int(m))) for m in (execution.message[event], other))
+        analysis.report_at(execution, event, code, text.format(*names))
+    if len(pairs.event):
+        analysis.problem_counts[code] = len(pairs.event)
+
+
+def _report_undecided(analysis: Analysis, handlers: Handlers) -> None:
+    """Report the pairs at different replicas that the times do not decide, by cause."""
+    pairs = analysis.check.undecided
+    is_untimed = np.isnan(handlers.start[pairs.event]) | np.isnan(handlers.start[pairs.other])
+    untimed, timed = pairs.select(is_untimed), pairs.select(~is_untimed)
+    _report_pairs(analysis, handlers, "no-times", untimed, "{} and {} are handled by different replicas")
+    if np.isinf(handlers.skew):
+        text = f"{{}} and {{}} are handled by replicas whose clocks differ by {handlers.contradiction:.3g} s or more"
+        _report_pairs(analysis, handlers, "clock-skew", timed, text)
+    else:
+        _report_pairs(analysis, handlers, "within-skew", timed, "{} and {} are too close")
+
+
+def _report_repeated_successes(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
+    """Report what is in order only if a repeated handler has no effect, which a log cannot show."""
+    check, per_key = analysis.check, bool(handlers.rules.key)
+    last = handlers.choose(per_key, last=True)
+    if np.array_equal(last, chosen):
+        return
+    by_last = handlers.check(last, per_key)
+    found = join_pairs(by_last.early, by_last.concurrent)
+    if per_key:
+        found = join_pairs(found, by_last.races, by_last.undecided)
+    known = np.concatenate([check.early.event, check.races.event, check.undecided.event])
+    found = found.select(~np.isin(found.event, known))
+    _report_pairs(analysis, handlers, "delivered-twice", found, "{} is not in order with the last delivery of {}")
+    check.undecided = join_pairs(check.undecided, found)
+
+
+def _keep_only(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
+    """Turn the attempts that do not count into local events, and report the faults that repetition does not explain."""
+    execution, fault = handlers.execution, handlers.paired.fault.copy()
+    fault[handlers.attempts] = 0
+    dropped = np.setdiff1d(handlers.attempts, chosen)
+    if len(dropped):
+        fault[fault == message_pairs.RECEIVED_TWICE] = 0
+        kind = execution.kind.copy()
+        # A receipt would become the delivery at a process where no attempt counts, so it goes too.
+        copy = execution.message.astype(np.int64) * len(execution.processes) + execution.process
+        kind[(kind == RECEIVE) & np.isin(copy, np.setdiff1d(copy[dropped], copy[chosen]))] = OTHER
+        kind[dropped] = OTHER
+        analysis.execution = replace(execution, kind=kind)
+        analysis.paired = pair_messages(analysis.execution)
+        which = "first successful" if handlers.rules.attempt == "successful" else handlers.rules.attempt
+        analysis.notes.append(f"the {which} attempt of each message counts; other attempts: {len(dropped):,}")
+    _report_faults(analysis, execution, handlers.paired._replace(fault=fault))
 
 
 def _report_other_keys(analysis: Analysis, handlers: Handlers) -> None:
@@ -394,6 +435,7 @@ def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing,
         analysis.report_at(execution, 0, "too-large", "too many messages are in transit at once to be checked")
         return
     is_early, is_early_fifo = held.causal >= 0, held.fifo >= 0
+    # A second pass finds the deliveries that overtake a copy which is never delivered.
     used = paired.send[paired.message_of] >= 0
     used &= np.arange(len(paired.to)) < paired.copy_end[paired.message_of]
     if (used & (paired.delivered < 0)).any():
@@ -405,6 +447,7 @@ def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing,
     analysis.early = _sort_by_delivery(np.nonzero(is_early)[0], paired, order)
     analysis.early_fifo = _sort_by_delivery(np.nonzero(is_early_fifo)[0], paired, order)
     if len(analysis.early):
+        # `held` has positions within each destination; turn them into the events that were to be waited for.
         start, lines = group_by_process(execution.process, len(execution.processes))
         last = held.causal[analysis.early].astype(np.int64)
         until = np.where(last >= 0, lines[start[paired.to[analysis.early]] + np.maximum(last, 0)], -1)
@@ -419,11 +462,14 @@ def _classify(analysis: Analysis) -> None:
     if execution is None or paired is None or order is None or analysis.problem_counts["too-large"]:
         return
     analysis.crown = find_smallest_crown(execution, paired, order)
-    analysis.verdict = "race" if len(check.races.event) else "causal" if analysis.crown else "synchronous"
     if not len(analysis.early):
+        if len(check.races.event):
+            analysis.verdict = "race"
+        else:
+            analysis.verdict = "causal" if analysis.crown else "synchronous"
         return
     analysis.verdict = "none" if len(analysis.early_fifo) else "fifo"
-    if analysis.held is not None:
+    if analysis.held is not None:  # the plain check ran, for which the smallest pairs can be searched
         analysis.causal_pair = find_smallest_causal_pair(execution, paired, order, analysis.early)
         if len(analysis.early_fifo):
             analysis.fifo_pair = find_smallest_fifo_pair(execution, paired, analysis.early_fifo)

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 import pyarrow as pa
 
-from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
+from precede.checker.support.verdicts import Verdict, verdict_exit_code
 from .conformance import ModelChoice, check_conformance
 from .diagrams import draw_diagrams
 from .documents import DocumentBuilder
@@ -59,11 +59,16 @@ class AuditOutcome:
     command: str = "precede audit LOG"
 
     @property
+    def verdict(self) -> Verdict:
+        """The verdict on all logs together."""
+        if self.verdicts["none"] or self.verdicts["fifo"] or self.verdicts.get("race") or self.deviation:
+            return Verdict.VIOLATED
+        return Verdict.INCOMPLETE if self.doubts else Verdict.HOLDS
+
+    @property
     def exit_code(self) -> int:
         """12 if the log violates causal order or the model, 3 if the audit is incomplete, otherwise 0."""
-        if self.verdicts["none"] or self.verdicts["fifo"] or self.verdicts.get("race") or self.deviation:
-            return VIOLATED
-        return INCOMPLETE if self.doubts else HOLDS
+        return verdict_exit_code(self.verdict)
 
 
 class AuditOptions(NamedTuple):

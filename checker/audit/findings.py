@@ -36,6 +36,7 @@ def group_findings(handlers: Handlers, kind: str, pairs: Pairs, files: Sequence[
     """Return the largest groups of pairs by consumer and topic, each with its first example."""
     consumer, topic = handlers.consumer[pairs.event], handlers.topic[handlers.execution.message[pairs.event]]
     _, firsts, counts = np.unique(combine(consumer, topic), return_index=True, return_counts=True)
+    largest_first = np.lexsort((firsts, -counts))[:MAX_GROUPS]
     return [
         {
             "kind": kind,
@@ -44,7 +45,7 @@ def group_findings(handlers: Handlers, kind: str, pairs: Pairs, files: Sequence[
             "count": int(count),
             "example": describe_finding(handlers, pairs, first, files),
         }
-        for first, count in sorted(zip(firsts, counts, strict=True), key=lambda one: (-one[1], one[0]))[:MAX_GROUPS]
+        for first, count in zip(firsts[largest_first], counts[largest_first], strict=True)
     ]
 
 
@@ -60,10 +61,13 @@ def format_finding(kind: str, one: dict[str, Any]) -> str:
     other = shorten(one["other"]) if one["other"] else "a message"
     if one["other_process"] not in (None, one["process"]):
         other += f" at {shorten(one['other_process'])}"
-    text = {
-        "early": f"{process} delivers {message} before {other}" + " that it never delivers" * (not one["other_line"]),
-        "race": f"the handlers of {message} at {process} and of {other} overlap",
-        "undecided": f"the order of {message} at {process} and {other} is undecided",
-    }[kind]
+    if kind == "race":
+        text = f"the handlers of {message} at {process} and of {other} overlap"
+    elif kind == "undecided":
+        text = f"the order of {message} at {process} and {other} is undecided"
+    elif one["other_line"]:
+        text = f"{process} delivers {message} before {other}"
+    else:
+        text = f"{process} delivers {message} before {other} that it never delivers"
     details = [f"{name} {shorten(one[name])}" for name in ("key", "trace") if one[name]]
     return f"{text} ({', '.join(details)})" if details else text

@@ -79,8 +79,9 @@ class OrderCheck:
 def find_attempts(execution: Execution, paired: Pairing) -> Array:
     """Return the events that deliver a message to the application, including the repeated ones."""
     is_again = paired.fault == DELIVERED_TWICE
-    if is_again.any():
-        is_again &= (execution.kind != RECEIVE) | ~np.isin(execution.process, execution.process[paired.role == ARRIVAL])
+    if is_again.any():  # a repeated receipt is no attempt at a process that logs its deliveries separately
+        logs_both = np.isin(execution.process, execution.process[paired.role == ARRIVAL])
+        is_again &= ~((execution.kind == RECEIVE) & logs_both)
     return np.flatnonzero((paired.role == DELIVER) | is_again)
 
 
@@ -106,12 +107,9 @@ class Handlers:
         self.attempts, self.calls = attempts[~self.is_call[attempts]], attempts[self.is_call[attempts]]
         is_repeated = (paired.fault[attempts] == DELIVERED_TWICE).any()
         self.has_ends = table["end"].null_count < table.num_rows
-        self.start = self.end = execution.time
-        if self.has_ends:
-            self.end = np.fmax(self.start, table["end"].to_numpy())
-        elif rules.order == "lines" and np.isnan(self.start[attempts]).any():
-            self.start = self.end = (np.arange(execution.events) if _is_one_file(execution) else self.start) * 1.0
+        self.start, self.end = self._find_intervals(attempts)
         self.has_batches = table["batch"].null_count < table.num_rows
+        # Plain deliveries can take the faster check of `early_deliveries`.
         self.is_plain = not (self.has_ends or self.has_batches or len(self.calls) or is_repeated or self.failed.any())
         self.position = self._tie_batches() if self.has_batches else paired.position
         self.flow = build_flow(
@@ -119,6 +117,7 @@ class Handlers:
         )
         self.sender = self.flow.sender
         self.has_spans = table["sequence"].null_count < table.num_rows
+        # `keys`, `topics` and `consumers` are names. `key` and `topic` number them for each message (-1: none).
         self.keys, self.key = self._per_message(table["key"])
         channel = table["channel"]
         if channel.null_count < len(channel):
@@ -130,6 +129,15 @@ class Handlers:
         self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))
         self.contradiction = self._find_contradiction(attempts)
 
+    def _find_intervals(self, attempts: Array) -> tuple[Array, Array]:
+        """Return when each event starts and ends. With --order lines, a line of a single file may stand for a time."""
+        time = self.execution.time
+        if self.has_ends:
+            return time, np.fmax(time, self.table["end"].to_numpy())
+        if self.rules.order == "lines" and np.isnan(time[attempts]).any() and _is_one_file(self.execution):
+            time = np.arange(len(time), dtype=np.float64)
+        return time, time
+
     def _mark_failures(self, attempts: Array) -> None:
         """Apply each line that only says that a message failed to the last attempt before it at its process."""
         e = self.execution
@@ -138,15 +146,18 @@ class Handlers:
         if len(lines):
             events = np.union1d(lines, attempts)
             copy = combine(e.process[events], e.message[events])
-            order = np.argsort(copy, kind="stable")
-            is_followed = (np.diff(copy[order]) == 0) & (e.kind[events[order]][1:] == OTHER)
-            self.failed[events[order][:-1][is_followed]] = True
+            by_copy = np.argsort(copy, kind="stable")
+            earlier, later = events[by_copy[:-1]], events[by_copy[1:]]
+            is_same_copy = np.diff(copy[by_copy]) == 0
+            self.failed[earlier[is_same_copy & (e.kind[later] == OTHER)]] = True
 
     def _tie_batches(self) -> Array:
         """Return the position of each event in its process; the sends or deliveries of a batch share the first."""
         batch, position = np.array(pc.fill_null(self.table["batch"], -1)), self.paired.position.copy()
         events = np.flatnonzero(batch >= 0)
-        _, first, inverse = np.unique(batch[events] * 8 + self.execution.kind[events], True, True)
+        _, first, inverse = np.unique(
+            combine(batch[events], self.execution.kind[events]), return_index=True, return_inverse=True
+        )
         position[events] = position[events[first]][inverse]
         return position
 
@@ -154,7 +165,9 @@ class Handlers:
         """Return the distinct values of a column, and each message's: that of its send, else that of a delivery."""
         names, numbers = dictionary_encode(column)
         found, send = np.full(len(self.paired.send), -1), self.paired.send
-        for events in (self.attempts[::-1], send[send >= 0]) if len(names) else ():
+        if not len(names):
+            return names, found
+        for events in (self.attempts[::-1], send[send >= 0]):  # the last assignment to a message wins
             events = events[numbers[events] >= 0]
             found[self.execution.message[events]] = numbers[events]
         return names, found
@@ -182,6 +195,7 @@ class Handlers:
         """The tolerance between two processes in the log's unit; infinite if their clocks contradict --skew."""
         if self.contradiction > self.rules.skew:
             return np.inf
+        # Times since 1970 are coarse as floats. A gap of exactly --skew must not be decided by their rounding.
         rounding = 2 * np.spacing(np.fmax.reduce(np.abs(self.start), initial=0)) if self.rules.skew else 0
         return float(self.rules.skew * self.unit + rounding)
 
@@ -194,9 +208,9 @@ class Handlers:
         if self.rules.attempt == "successful" and self.failed[events].any():
             copy = combine(self.consumer[events], e.message[events])
             events = events[~self.failed[events] | ~np.isin(copy, copy[~self.failed[events]])]
-        if np.bincount(e.message[events]).max(initial=0) < 2:
+        if np.bincount(e.message[events]).max(initial=0) < 2:  # no message has two attempts
             return events
-        if per_key and np.isfinite(self.start[events]).all():
+        if per_key and np.isfinite(self.start[events]).all():  # only times order the attempts of different replicas
             events = events[np.argsort(self.start[events], kind="stable")]
         events = events[::-1] if last else events
         receiver = self.consumer[events] if per_key else combine(self.consumer[events], e.process[events])
@@ -211,6 +225,7 @@ class Handlers:
         return Lanes(self.flow, self.execution.message[events], lane)
 
     def _split_failures(self, events: Array) -> tuple[Array, Array]:
+        """Return the events that count as deliveries, and those that do not because they failed."""
         is_failed = self.failed[events] & (self.rules.attempt == "successful")
         return events[~is_failed], events[is_failed]
 
@@ -218,6 +233,7 @@ class Handlers:
         """Return the `events` that have a predecessor among `messages`, which are never handled in their `lanes`."""
         if not len(messages):
             return Pairs()
+        # The missing messages join the lanes with a higher value, so that one of them is found if it precedes.
         message = np.concatenate([self.execution.message[events], messages])
         is_missing = np.arange(len(message)) >= len(events)
         dense = np.unique(np.concatenate([lane, lanes]), return_inverse=True)[1]
@@ -230,6 +246,7 @@ class Handlers:
         p = self.paired
         copies = np.flatnonzero(p.delivered < 0)
         message = p.message_of[copies]
+        # `Pairing` reserves room for more copies than a message may turn out to have.
         is_used = (p.copy_start[message] <= copies) & (copies < p.copy_end[message])
         copies = copies[is_used & (self.order.rank[p.send[message]] >= 0)]
         return Undelivered(p.message_of[copies], p.to[copies])
@@ -238,10 +255,10 @@ class Handlers:
         """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
         process, consumer = self.execution.process[events], self.consumer[events]
         check = OrderCheck(self._lanes(events, process).count_pairs())
-        replicas = np.flatnonzero(np.bincount(consumer * len(self.execution.processes) + process))
-        if len(np.unique(replicas // len(self.execution.processes))) < len(replicas):
+        if _has_several_processes(consumer, process).any():
             together = self._lanes(events, consumer).count_pairs()
-            check.not_compared["replicas"] = together - self._lanes(events, combine(consumer, process)).count_pairs()
+            apart = self._lanes(events, combine(consumer, process)).count_pairs()
+            check.not_compared["replicas"] = together - apart
         self._record_omissions(check, events, process)
         return check
 
@@ -261,6 +278,7 @@ class Handlers:
         sequential = run(self, chosen)
         if not (self.has_spans and len(sequential.early.event)):
             return sequential
+        # Only what is early in the certain order is a violation. What is early just in the possible one is undecided.
         check, certain = run(self._with_threads("possible"), chosen), run(self._with_threads("certain"), chosen)
         event, other, _ = certain.early
         process, tick = self.execution.process, self.table["tick"].to_numpy()
@@ -281,8 +299,9 @@ class Handlers:
         e, sender = self.execution, self.sender
         events, failures = self._split_failures(chosen)
         check, lane = self.count_pairs(events), e.process[events].astype(np.int64)
+        # A process that handles a message once for each of its consumer groups gets a lane for each group.
         _, first, counts = np.unique(combine(lane, e.message[events]), return_index=True, return_counts=True)
-        has_groups = np.isin(lane, lane[first[counts > 1]])  # a process that handles a message once for each group
+        has_groups = np.isin(lane, lane[first[counts > 1]])
         lane = np.where(has_groups, len(e.processes) + combine(lane, self.consumer[events]), lane)
         lost, to = self.find_undelivered()
 
@@ -293,7 +312,7 @@ class Handlers:
             return join_pairs(found, self._find_overtakers(events, lane, lost, lost_lane))
 
         check.early = find_early(lane, to)
-        if len(check.early.event):
+        if len(check.early.event):  # FIFO is the same check, with a lane for each sender
             n = len(e.processes)
             check.early_fifo = find_early(lane * n + sender[e.message[events]], to.astype(np.int64) * n + sender[lost])
         check.not_compared["failed"] = len(failures)
@@ -314,35 +333,50 @@ class Handlers:
         """Check that each consumer handles the messages of each key in causal order, and one at a time."""
         e, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
         events, failures = self._split_failures(chosen[has_key])
-        doubtful = failures[:0]
-        if not self.has_spans:  # outside spans, a status may be that of the order
-            doubtful, failures = failures, doubtful
-        lost, to = self.find_undelivered()
-        consumer_of = np.full(len(e.processes), -1)
-        consumer_of[e.process[events]] = self.consumer[events]
-        is_kept = (self.key[lost] >= 0) & (consumer_of[to] >= 0)
-        missing = np.concatenate([e.message[failures], lost[is_kept]])
-        missing_lane = self._key_lane(np.concatenate([self.consumer[failures], consumer_of[to][is_kept]]), missing)
         lane = self._key_lane(self.consumer[events], e.message[events])
         check = self._compare(events, lane)
+        # To overtake a message that fails for good is a violation. But only spans show a failure with certainty:
+        # elsewhere, a status may be that of the business object, such as a failed payment.
+        nothing = failures[:0]
+        certain_failures, doubtful_failures = (failures, nothing) if self.has_spans else (nothing, failures)
+        missing, missing_lane = self._find_missing(events, certain_failures)
         check.early = join_pairs(check.early, self._find_overtakers(events, lane, missing, missing_lane))
         if len(check.early.event):
-            n, sender = len(e.processes), self.sender
-            some = np.isin(lane, lane[np.isin(events, check.early.event)])
-            own, own_lane = events[some], lane[some] * n + sender[e.message[events[some]]]
-            overtakers = self._find_overtakers(own, own_lane, missing, missing_lane * n + sender[missing])
-            check.early_fifo = join_pairs(self._compare(own, own_lane).early, overtakers)
-            check.early_fifo = check.early_fifo.select(np.isin(check.early_fifo.event, check.early.event))
-        check.skipped = self._find_overtakers(events, lane, *self._find_unhandled(chosen))
-        doubtful_lane = self._key_lane(self.consumer[doubtful], e.message[doubtful])
+            check.early_fifo = self._find_early_by_sender(check.early, events, lane, missing, missing_lane)
+        doubtful = e.message[doubtful_failures]
         check.skipped = join_pairs(
-            check.skipped, self._find_overtakers(events, lane, e.message[doubtful], doubtful_lane)
+            self._find_overtakers(events, lane, *self._find_unhandled(chosen)),
+            self._find_overtakers(events, lane, doubtful, self._key_lane(self.consumer[doubtful_failures], doubtful)),
         )
-        check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures) + len(doubtful)}
+        check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures)}
+        # If each message has one handler and the log names no consumers, the processes may be unrecognised replicas.
         if not (self.names_consumers or e.known.any()) and np.bincount(e.message[events]).max(initial=0) == 1:
             everywhere = self._lanes(events, self.key[e.message[events]]).count_pairs()
             check.not_compared["processes"] = everywhere - check.pairs
         return check
+
+    def _find_missing(self, events: Array, failures: Array) -> tuple[Array, Array]:
+        """Return the messages that a consumer of `events` certainly lacks (failed or undelivered), and their lanes."""
+        e = self.execution
+        consumer_of = np.full(len(e.processes), -1)
+        consumer_of[e.process[events]] = self.consumer[events]
+        lost, to = self.find_undelivered()
+        matters = (self.key[lost] >= 0) & (consumer_of[to] >= 0)
+        messages = np.concatenate([e.message[failures], lost[matters]])
+        consumers = np.concatenate([self.consumer[failures], consumer_of[to[matters]]])
+        return messages, self._key_lane(consumers, messages)
+
+    def _find_early_by_sender(
+        self, early: Pairs, events: Array, lane: Array, missing: Array, missing_lane: Array
+    ) -> Pairs:
+        """Return the `early` deliveries that also violate FIFO: check their lanes again, split by sender."""
+        n, sender = len(self.execution.processes), self.sender
+        is_affected = np.isin(lane, lane[np.isin(events, early.event)])
+        events = events[is_affected]
+        lane = lane[is_affected] * n + sender[self.execution.message[events]]
+        overtakers = self._find_overtakers(events, lane, missing, missing_lane * n + sender[missing])
+        found = join_pairs(self._compare(events, lane).early, overtakers)
+        return found.select(np.isin(found.event, early.event))
 
     def _key_lane(self, consumer: Array, message: Array) -> Array:
         return consumer.astype(np.int64) * len(self.keys) + self.key[message]  # type: ignore[no-any-return]
@@ -357,7 +391,9 @@ class Handlers:
         else:  # the log does not say who the replicas are, so another handler of the topic may be one
             is_open &= ~is_handled | (self.topic >= 0)
         candidates, messages, lanes = np.flatnonzero(is_open), [Pairs().message], [Pairs().message]
-        for consumer in np.unique(self.consumer[chosen]) if len(candidates) else ():
+        if not len(candidates):
+            return candidates, candidates
+        for consumer in np.unique(self.consumer[chosen]):
             own = e.message[chosen[self.consumer[chosen] == consumer]]
             found = candidates[np.isin(self.topic[candidates], self.topic[own]) & ~np.isin(candidates, own)]
             found = found[np.isin(self.key[found], self.key[own])]
@@ -369,37 +405,38 @@ class Handlers:
         """Compare the handlers in each lane: by position within a process, and by the clocks between processes."""
         process = self.execution.process[events]
         lane = np.unique(lane, return_inverse=True)[1]
-        one_process = np.zeros(len(lane), np.int64)
-        one_process[lane] = process
-        is_shared = np.bincount(lane, one_process[lane] != process)[lane] > 0 if len(lane) else np.zeros(0, bool)
+        is_shared = _has_several_processes(lane, process)
         local_lane = combine(lane, process) if is_shared.any() else lane
         latest, pairs = self._lanes(events, local_lane).find_latest(self.position[events])
         found = self._pairs(events, latest)
         found = found.select(self.position[found.other] > self.position[found.event])
-        check = OrderCheck(pairs, found.select(~self._overlap(found.event, found.other)))
+        check = OrderCheck(pairs, early=found.select(~self._overlap(found.event, found.other)))  # else it is a race
         if self.has_ends:
             found = self._find_running(events, local_lane)
             check.races = found.select(self._overlap(found.other, found.event))
         self._record_omissions(check, events, local_lane)
         if is_shared.any():
             self._compare_replicas(check, events[is_shared], lane[is_shared])
-            check.pairs -= self._lanes(events[is_shared], local_lane[is_shared]).count_pairs()
+            check.pairs -= self._lanes(events[is_shared], local_lane[is_shared]).count_pairs()  # counted twice
         return check
 
     def _compare_replicas(self, check: OrderCheck, events: Array, lane: Array) -> None:
         """Add the findings on the lanes that have several processes, and all their ordered pairs."""
         start, end, skew, process = self.start, self.end, self.skew, self.execution.process
         lanes = self._lanes(events, lane)
+        # A handler is early if its predecessor at another replica that starts last does so after its own end.
         latest, pairs = lanes.find_latest(np.nan_to_num(start[events], nan=-np.inf), process[events])
         found = self._pairs(events, latest)
         gap = start[found.other] - end[found.event]
         is_early = (gap > skew) | ((gap == skew) & (end[found.event] > start[found.event]))
         check.early = join_pairs(check.early, found.select(is_early))
         check.pairs, check.uses_clocks = check.pairs + pairs, bool(len(found.event))
+        # It is in order if it starts after the end of the predecessor that ends last. All else is a race or unclear.
         last = self._pairs(events, lanes.find_latest(np.nan_to_num(end[events], nan=np.inf), process[events])[0])
         is_after = (start[last.event] - end[last.other] >= skew) & (start[found.event] > start[found.other])
         unclear = last.select(~is_after)
         if self.has_ends:
+            # Handlers of one key must not overlap, even if their messages are not causally ordered.
             running = join_pairs(self._find_running(events, lane))
             running = running.select(process[running.event] != process[running.other])
             for some in (running, unclear):
@@ -413,11 +450,21 @@ class Handlers:
         """Pair each handler with the one that ends last among those of its lane that start before it."""
         order = np.lexsort((self.position[events], self.start[events], lane))
         events, lane = events[order], lane[order]
+        # Ranks by (lane, end) grow from lane to lane, so one running maximum serves all lanes.
         by_end = np.lexsort((np.nan_to_num(self.end[events]), lane))
         rank = np.empty(len(events), np.int64)
         rank[by_end] = np.arange(len(events))
         latest = np.roll(by_end[np.maximum.accumulate(rank)], 1)
         return self._pairs(events, np.where(np.diff(lane, prepend=-1) == 0, latest, -1))
+
+
+def _has_several_processes(lane: Array, process: Array) -> Array:
+    """Return for each entry whether its lane has entries of different processes."""
+    some_process = np.zeros(lane.max(initial=0) + 1, np.int64)
+    some_process[lane] = process
+    is_mixed = np.zeros(len(some_process), bool)
+    is_mixed[lane[some_process[lane] != process]] = True
+    return is_mixed[lane]
 
 
 def _is_one_file(execution: Execution) -> bool:

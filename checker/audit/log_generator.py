@@ -26,10 +26,17 @@ from .tables import DELIVER, KIND_NAMES, OTHER, SEND
 
 SEND_INTERVAL = 8.0
 """The mean time between two sends of a process. A message is in transit for 0.1 to 1 time units."""
+LOCAL_EVENTS_PER_MESSAGE = 0.2
 
 
-PlantedViolation = tuple[int, int, int, bool, int]
-"""(early message, late message, process, whether FIFO is violated, event of the early delivery)."""
+class PlantedViolation(NamedTuple):
+    """At `process`, the delivery `event` of the message `early` now precedes that of `late`."""
+
+    early: int
+    late: int
+    process: int
+    is_fifo: bool  # whether both have one sender, so that FIFO is violated too
+    event: int
 
 
 class Traffic(NamedTuple):
@@ -51,7 +58,8 @@ class Traffic(NamedTuple):
 def generate_traffic(events: int, processes: int, max_dests: int, violations: int, seed: int) -> Traffic:
     """Generate one execution with about `events` events and at most `violations` planted violations."""
     random = np.random.default_rng(seed)
-    per_message = 1 + (1 + max_dests) / 2 + 0.2
+    mean_deliveries = (1 + max_dests) / 2
+    per_message = 1 + mean_deliveries + LOCAL_EVENTS_PER_MESSAGE
     count = max(1, int(events / per_message))
     sent = np.sort(random.uniform(0, SEND_INTERVAL * count / processes, count))
     sender = random.integers(0, processes, count, dtype=np.int32)
@@ -59,7 +67,7 @@ def generate_traffic(events: int, processes: int, max_dests: int, violations: in
     delay = random.uniform(0.1, 1.0, processes)
     m, column = np.nonzero(dests >= 0)
     to = dests[m, column]
-    others = int(0.2 * count)
+    others = int(LOCAL_EVENTS_PER_MESSAGE * count)
     process = np.concatenate([sender, to, random.integers(0, processes, others, dtype=np.int32)])
     kind = np.repeat(np.array([SEND, DELIVER, OTHER], np.int8), [count, len(m), others])
     message = np.concatenate([np.arange(count), m, np.full(others, -1)]).astype(np.int32)
@@ -74,7 +82,7 @@ def _draw_destinations(random: np.random.Generator, sender: Array, processes: in
     """Draw 1 to `max_dests` distinct destinations for each message, as non-zero offsets from its sender."""
     max_dests = min(max_dests, processes - 1)
     drawn = random.integers(1, processes - max_dests + 1, (len(sender), max_dests))
-    steps = np.sort(drawn, axis=1) + np.arange(max_dests)
+    steps = np.sort(drawn, axis=1) + np.arange(max_dests)  # adding 0, 1, 2 ... makes sorted offsets distinct
     dests = (sender[:, None] + steps) % processes
     counts = random.integers(1, max_dests + 1, len(sender))
     return np.where(np.arange(max_dests) < counts[:, None], dests, -1).astype(np.int32)
@@ -98,16 +106,17 @@ def _plant_violations(
     at = at[np.argsort(process[at], kind="stable")]
     first_event, second_event = at[:-1], at[1:]
     first, second = message[first_event], message[second_event]
-    fits = (process[first_event] == process[second_event]) & (sent[second] < time[first_event])
+    # The second message can take the place of the first only if it has been sent by then.
+    can_swap = (process[first_event] == process[second_event]) & (sent[second] < time[first_event])
+    can_swap &= sent[first] < sent[second]
     same_sender = sender[first] == sender[second]
     is_addressed = (dests[first] == sender[second][:, None]).any(axis=1)
     has_seen_first = is_addressed & (sent[first] + delay[sender[second]] < sent[second])
-    kinds = [
-        np.nonzero(fits & ok & (sent[first] < sent[second]))[0] for ok in (same_sender, ~same_sender & has_seen_first)
-    ]
+    against_fifo = np.flatnonzero(can_swap & same_sender)
+    only_causal = np.flatnonzero(can_swap & ~same_sender & has_seen_first)
     planted: list[PlantedViolation] = []
     used: set[int] = set()
-    for candidates, share in zip(kinds, (max_swaps // 2, max_swaps - max_swaps // 2), strict=True):
+    for candidates, share in ((against_fifo, max_swaps // 2), (only_causal, max_swaps - max_swaps // 2)):
         left = share
         for i in random.permutation(candidates).tolist():
             if left == 0:
@@ -119,7 +128,7 @@ def _plant_violations(
             used |= pair
             left -= 1
             message[a], message[b] = message[b], message[a]
-            planted.append((int(message[a]), int(message[b]), int(process[a]), bool(same_sender[i]), a))
+            planted.append(PlantedViolation(int(message[a]), int(message[b]), int(process[a]), bool(same_sender[i]), a))
     return planted
 
 
@@ -162,7 +171,8 @@ def to_ndjson(table: pa.Table) -> bytes:
     if "execution" in table.column_names:
         parts.append(_optional_field(',"execution":"', table["execution"], '"'))
     lines = pc.binary_join_element_wise(*parts, "}\n", "")
-    return b"".join(chunk.buffers()[2].to_pybytes() for chunk in pa.chunked_array(lines).chunks if len(chunk))
+    # Arrow stores the strings of a column one after another in its last buffer, which is thus the text of the file.
+    return b"".join(chunk.buffers()[-1].to_pybytes() for chunk in pa.chunked_array(lines).chunks if len(chunk))
 
 
 def _optional_field(before: str, column: Any, after: str) -> Any:

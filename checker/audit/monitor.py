@@ -60,6 +60,14 @@ class _SentMessage:
     delivered: list[str] = field(default_factory=list)
 
 
+class _Delivery(NamedTuple):
+    """A delivered message, the line of its delivery, and whether that has been reported as early."""
+
+    sent: _SentMessage
+    line: int
+    is_reported: bool
+
+
 @dataclass
 class _Process:
     """A monitored process. `past` is its vector clock, and `addressed_as` has the names that sends use for it."""
@@ -69,8 +77,8 @@ class _Process:
     addressed_as: set[str]
     waiting: deque[Event] = field(default_factory=deque)
     """The process's unchecked events, starting at a delivery whose send has not been read yet."""
-    newest: dict[int, tuple[_SentMessage, int]] = field(default_factory=dict)
-    """For each sender, the delivered message whose past has most of that sender's sends, and the delivery's line."""
+    newest: dict[int, _Delivery] = field(default_factory=dict)
+    """For each sender, the delivery of the message whose past has most of that sender's sends."""
     numbers: dict[int, deque[int]] = field(default_factory=dict)
     """For each sender, the numbers of the remembered messages that the process has delivered."""
 
@@ -165,6 +173,7 @@ class Monitor:
         sent.dests += dests
         for name in dests:
             queue = self.undelivered.setdefault(name, {}).setdefault(process.index, OrderedDict())
+            # A further line of an old send may add a destination, and the queue must stay sorted by number.
             newer = list(takewhile(lambda other: other.number > sent.number, reversed(queue)))
             queue[sent] = None
             for other in reversed(newer):
@@ -208,34 +217,37 @@ class Monitor:
         sender = self.processes[sent.event.process].index
         sent.delivered.append(event.process)
         self.deliveries += 1
-        for q, numbers in process.numbers.items():
-            if numbers and q < len(sent.past):
-                self.pairs += len(numbers) if numbers[-1] <= sent.past[q] else bisect_right(numbers, sent.past[q])
+        self.pairs += _count_predecessors(process, sent)
         process.numbers.setdefault(sender, deque()).append(sent.number)
         if address := self._destination_name(sent, event.process):
             process.addressed_as.add(address)
             self._remove_undelivered(sent, address)
-        queues = (self.undelivered.get(name, {}) for name in process.addressed_as)
-        oldest = ((q, next(iter(queue))) for by_sender in queues for q, queue in by_sender.items())
-        late = next((old for q, old in oldest if q < len(sent.past) and old.number <= sent.past[q]), None)
-        if late:
-            yield self._describe_violation(sent, late, event.process, event.line)
-        early, line = process.newest.get(sender, (None, 0))
-        if early and line and early.past[sender] >= sent.number:
-            yield self._describe_violation(early, sent, event.process, line)
-            process.newest = {q: (one, 0 if one is early else at) for q, (one, at) in process.newest.items()}
-        for q, count in enumerate(sent.past):
-            if count > process.past[q]:
-                process.past[q] = count
-            if q not in process.newest or count > process.newest[q][0].past[q]:
-                process.newest[q] = sent, 0 if late else event.line  # 0: this delivery has been reported
+        overtaken = self._find_overtaken(process, sent)
+        if overtaken:
+            yield self._describe_violation(sent, overtaken, event.process, event.line)
+        overtaker = process.newest.get(sender)
+        if overtaker and not overtaker.is_reported and overtaker.sent.past[sender] >= sent.number:
+            yield self._describe_violation(overtaker.sent, sent, event.process, overtaker.line)
+            for q, delivery in process.newest.items():
+                if delivery.sent is overtaker.sent:
+                    process.newest[q] = delivery._replace(is_reported=True)
+        _merge_clocks(process, _Delivery(sent, event.line, is_reported=overtaken is not None))
         process.past[sender] = max(process.past[sender], sent.number)
+
+    def _find_overtaken(self, process: _Process, sent: _SentMessage) -> _SentMessage | None:
+        """Return an undelivered message to the process in the past of `sent`. Each sender's oldest one decides."""
+        for name in process.addressed_as:
+            for sender, queue in self.undelivered.get(name, {}).items():
+                oldest = next(iter(queue))
+                if sender < len(sent.past) and oldest.number <= sent.past[sender]:
+                    return oldest
+        return None
 
     def _is_harmless(self, process: _Process, repeated: list[_SentMessage]) -> bool:
         """Return whether a message is delivered again before any of its successors is."""
         sender = self.processes[repeated[0].event.process].index
         newest = process.newest.get(sender)
-        return len(repeated) == 1 and (newest is None or newest[0].past[sender] < repeated[0].number)
+        return len(repeated) == 1 and (newest is None or newest.sent.past[sender] < repeated[0].number)
 
     def _describe_violation(self, early: _SentMessage, late: _SentMessage, at: str, line: int) -> Finding:
         first, second = late.event, early.event
@@ -244,3 +256,22 @@ class Monitor:
             why = f"which was in the causal past of {shorten(second.process)} when it sent {second.name}"
         text = f"{second.name} was {self.verb} at {shorten(at)} before {first.name}, {why}"
         return Finding(True, line, f"{text} (sent in lines {first.line:,} and {second.line:,})")
+
+
+def _count_predecessors(process: _Process, sent: _SentMessage) -> int:
+    """Return how many of the remembered messages that a process has delivered are in the past of `sent`."""
+    count = 0
+    for sender, numbers in process.numbers.items():
+        if numbers and sender < len(sent.past):
+            known = sent.past[sender]
+            count += len(numbers) if numbers[-1] <= known else bisect_right(numbers, known)  # a deque bisects slowly
+    return count
+
+
+def _merge_clocks(process: _Process, delivery: _Delivery) -> None:
+    """Add the past of a delivered message to that of its process, and update `newest`."""
+    for sender, count in enumerate(delivery.sent.past):
+        if count > process.past[sender]:
+            process.past[sender] = count
+        if sender not in process.newest or count > process.newest[sender].sent.past[sender]:
+            process.newest[sender] = delivery

@@ -20,7 +20,7 @@ from precede.checker.support.errors import UsageError
 from .readers.detection import SPANS, escape_name
 from .readers.fields import LINE, FieldLayout, to_string, unknown_field_error
 from .sources import Log, ReadOptions
-from .tables import BROKEN, IGNORED, OTHER, UNCLEAR, UNUSABLE_BITS, shorten
+from .tables import BROKEN, IGNORED, OTHER, UNCLEAR, UNUSABLE_BITS, list_some, shorten
 
 STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution", "key"]
 MAX_LISTED_LINES = 5
@@ -42,7 +42,8 @@ class LineTally:
 
     def __str__(self) -> str:
         more = f" and {self.count - len(self.first):,} more" if self.count > len(self.first) else ""
-        return f"line{'s' * (self.count > 1)} {', '.join(map(str, self.first))}{more}"
+        noun = "lines" if self.count > 1 else "line"
+        return f"{noun} {', '.join(map(str, self.first))}{more}"
 
 
 @dataclass
@@ -89,7 +90,7 @@ class ReadStats:
                 if not is_plain and (word in words or len(words) < MAX_WORDS):
                     has_word = np.asarray(pc.fill_null(pc.equal(kind_words, word), False))
                     words.setdefault(word, LineTally()).add(lines[kinds == kind][has_word])
-        unusable = np.asarray(pc.fill_null(rows["unusable"], 0)) * (kinds >= OTHER)
+        unusable = np.where(kinds >= OTHER, np.asarray(pc.fill_null(rows["unusable"], 0)), 0)
         for name, bit in UNUSABLE_BITS.items():
             if (unusable & bit).any():
                 self.unusable.setdefault(name, LineTally()).add(lines[unusable & bit > 0])
@@ -103,8 +104,7 @@ class ReadStats:
         form = self.log.form
         if form.layout.has_other_output:
             return False
-        span = 1 + form.parser[0].count(r"\n") if form.parser else form.clock_layout.lines if form.clock_layout else 1
-        understood = span * (self.events + self.broken - self.without_kind.count)
+        understood = form.lines_per_event * (self.events + self.broken - self.without_kind.count)
         return self.skipped.count + self.without_kind.count >= max(1, understood)
 
     def doubts(self) -> Iterator[str]:
@@ -161,7 +161,7 @@ def _advise_on_missing_fields(layout: FieldLayout) -> str:
         return f"data is missing: each event must say {needs}; the log has only {_list_names(layout.examples)}"
     options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
     examples = ", ".join(f"{shorten(n)}={shorten(to_string(layout.examples[n]))[:20]}" for n in unused[:12])
-    words = ", with --send WORD --deliver WORD" * ("kind" in layout.missing)
+    words = ", with --send WORD --deliver WORD" if "kind" in layout.missing else ""
     advice = f"give {options}{words} if one of these fields does, else the log lacks that"
     return f"each event must say {needs}: {advice}: {examples}"
 
@@ -217,7 +217,7 @@ def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]
     single = (s for s in all_stats if len(s.processes) == 1 and s.log.format != SPANS)
     lone_logs = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
     if lone_logs and len({stats.log.default for stats in all_stats}) > 1:
-        names = ", ".join(log.path.name for log in lone_logs[:3]) + ", ..." * (len(lone_logs) > 3)
+        names = list_some([log.path.name for log in lone_logs], 3)
         yield f"single-process files were checked separately ({names}); if they are one run, give --together NAME"
 
 

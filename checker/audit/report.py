@@ -29,7 +29,7 @@ from .execution_audit import AuditOutcome
 from .findings import format_finding
 from .handler_order import OrderRules
 from .read_stats import LineTally, format_word_lines
-from .tables import shorten
+from .tables import list_some, shorten
 
 WORST_FIRST = ("none", "fifo", "race", "incomplete", "causal", "synchronous")
 VERDICT_LABELS = {
@@ -56,7 +56,7 @@ NOT_COMPARED_LABELS = {
 GROUP_NOUNS = {
     "early": ("early delivery", "early deliveries"),
     "race": ("race", "races"),
-    "undecided": ("undecided",) * 2,
+    "undecided": ("undecided", "undecided"),
 }
 COLUMNS = ("execution", "processes", "events", "messages", "early", "problems", "verdict")
 FORMAT_LABELS = {
@@ -185,14 +185,15 @@ def _format_share_within_key(result: AuditOutcome) -> str:
 
 def further_doubts(result: AuditOutcome) -> list[str]:
     """Return the reasons for incompleteness that the headline does not mention."""
-    return result.doubts[result.exit_code == INCOMPLETE :]
+    return result.doubts[1:] if result.exit_code == INCOMPLETE else result.doubts
 
 
 def format_summary_row(document: Document) -> list[str]:
     """Return an execution's cells for the `COLUMNS` of the summary table."""
     counts = [f"{document[name]:,}" for name in ("processes", "events", "messages", "early_deliveries")]
-    is_inferred = document["messages_from"] != "ids" and document["verdict"] != "incomplete"
-    verdict = VERDICT_LABELS[document["verdict"]] + " (as far as clocks show)" * is_inferred
+    verdict = VERDICT_LABELS[document["verdict"]]
+    if document["messages_from"] != "ids" and document["verdict"] != "incomplete":
+        verdict += " (as far as clocks show)"
     return [_shorten_path(document["execution"]), *counts, f"{sum(document['problem_counts'].values()):,}", verdict]
 
 
@@ -217,18 +218,9 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
         yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
     documents = sort_worst_first(result)[:MAX_SHOWN]
-    rows: list[list[Any]] = [format_summary_row(document) for document in documents]
-    for row, document in zip(rows, documents, strict=True):
-        row[-1] = Text(row[-1], style=VERDICT_STYLES.get(document["verdict"], "bold red"))
-    if rows:
+    if documents:
         yield Text()
-        table = format_table([COLUMNS, *rows], right=[1, 2, 3, 4, 5])
-        if result.exit_code == VIOLATED and max(line.cell_len for line in table) > output_width():
-            heading, *count_lines = format_table([row[:-1] for row in (COLUMNS, *rows)], right=[1, 2, 3, 4, 5])
-            table = [heading]
-            for line, row in zip(count_lines, rows, strict=True):
-                table += [line, Text.assemble("    ", row[-1])]
-        yield from table
+        yield from _format_summary_table(documents, must_fit=result.exit_code == VIOLATED)
     if result.executions > MAX_SHOWN:
         counts = (f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count)
         yield Text(f"  ... in all {', '.join(counts)}")
@@ -242,6 +234,26 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
             yield from (Text(printable(f"  {line}")) for line in lines)
     yield Text()
     yield from (Text(printable(line)) for line in format_read_stats(result, MAX_SHOWN))
+
+
+def _format_summary_table(documents: list[Document], must_fit: bool) -> list[Text]:
+    """Return a row for each execution. With `must_fit`, a table that is too wide has its verdicts on separate lines."""
+    counts: list[list[Any]] = []
+    verdicts = []
+    for document in documents:
+        *cells, verdict = format_summary_row(document)
+        counts.append(cells)
+        verdicts.append(Text(verdict, style=VERDICT_STYLES.get(document["verdict"], "bold red")))
+    numeric = range(1, len(COLUMNS) - 1)
+    rows = ([*cells, verdict] for cells, verdict in zip(counts, verdicts, strict=True))
+    table = format_table([COLUMNS, *rows], right=numeric)
+    if not must_fit or max(line.cell_len for line in table) <= output_width():
+        return table
+    heading, *count_lines = format_table([COLUMNS[:-1], *counts], right=numeric)
+    table = [heading]
+    for line, styled in zip(count_lines, verdicts, strict=True):
+        table += [line, Text.assemble("    ", styled)]
+    return table
 
 
 def format_read_stats(result: AuditOutcome, limit: int) -> Iterator[str]:
@@ -288,22 +300,30 @@ def format_findings(document: Document, verbose: bool = True, is_spans: bool = F
     if document.get("model"):
         yield _format_conformance(document["model"])
     if causal:
-        yield f"not causal; the smallest example{' (FILE:N is the Nth span by start time)' * is_spans}:"
+        legend = " (FILE:N is the Nth span by start time)" if is_spans else ""
+        yield f"not causal; the smallest example{legend}:"
         yield from (f"  {line}" for line in _format_counterexample(causal))
     if fifo and any(fifo[part] != causal[part] for part in ("early", "late", "process")):
         yield f"not FIFO: {format_violation(fifo)} ({format_location(fifo['early_delivered'])})"
     if crown and verbose:
-        names = [f"{shorten(link['message'])} ({format_location(link['sent'])})" for link in crown["messages"][:4]]
-        names += ["..."] * (crown["size"] > 4)
-        yield f"not synchronous: {crown['size']} messages cross each other: {', '.join(names)}"
+        names = [f"{shorten(link['message'])} ({format_location(link['sent'])})" for link in crown["messages"]]
+        yield f"not synchronous: {crown['size']} messages cross each other: {list_some(names, 4)}"
     if causal:
-        delays, lost = document["delays"], document["early_before_undelivered"]
-        only = f", {lost:,} of them before a message that is never delivered" if lost else ""
-        time = f", {format_log_duration(delays['time_total'], is_spans)}" if delays["time_total"] is not None else ""
-        cost = f"; holding back would have cost {counted(delays['events_total'], 'event')} of delay{time}"
-        early = counted(document["early_deliveries"], "delivery", "deliveries")
-        yield f"{early} too early{only}{cost * bool(delays['events_total'])}"
+        yield _format_early_deliveries(document, is_spans)
     yield from _format_groups(document)
+
+
+def _format_early_deliveries(document: Document, is_spans: bool) -> str:
+    """Return how many deliveries were early, and what it would have cost to hold them back."""
+    text = f"{counted(document['early_deliveries'], 'delivery', 'deliveries')} too early"
+    if lost := document["early_before_undelivered"]:
+        text += f", {lost:,} of them before a message that is never delivered"
+    delays = document["delays"]
+    if delays["events_total"]:
+        text += f"; holding back would have cost {counted(delays['events_total'], 'event')} of delay"
+        if delays["time_total"] is not None:
+            text += f", {format_log_duration(delays['time_total'], is_spans)}"
+    return text
 
 
 def _format_counterexample(pair: Document) -> Iterator[str]:
@@ -333,8 +353,8 @@ def _format_groups(document: Document) -> Iterator[str]:
     for kind, keys in (document["keys"] or {}).items():
         if keys:
             label = {"early": "violated", "race": "racing"}.get(kind, kind)
-            more = ", ... (--json has all)" * (len(keys) > MAX_SHOWN)
-            yield f"{counted(len(keys), 'key')} {label}: {', '.join(map(shorten, keys[:MAX_SHOWN]))}{more}"
+            names = list_some([shorten(key) for key in keys], MAX_SHOWN, "... (--json has all)")
+            yield f"{counted(len(keys), 'key')} {label}: {names}"
 
 
 def _format_conformance(model: Document) -> str:

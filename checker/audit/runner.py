@@ -21,7 +21,6 @@ import pyarrow.compute as pc
 from precede.checker.core.loading.digest import model_digest
 from precede.checker.spark.session import check_options, resolve_master, spark_session
 from precede.checker.spark.storage import StoragePath
-from precede.checker.support.errors import VIOLATED
 from precede.checker.support.verdicts import Verdict
 from .conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
 from .documents import NOTHING_COMPARED
@@ -205,7 +204,7 @@ def _choose_doubts(result: AuditOutcome, survey: LogSurvey, by_code: dict[str, s
     doubts = survey.doubts() or found[:1]
     if not (doubts or result.executions):
         return [NO_MESSAGE_HINT]
-    if result.exit_code == VIOLATED:
+    if result.verdict == Verdict.VIOLATED:
         return doubts
     if result.key_field and (key_doubt := format_key_doubt(result)):
         return [key_doubt, *doubts]
@@ -313,6 +312,8 @@ Slice = Callable[[pa.Table], pa.Table]
 
 def group_by_execution(table: pa.Table) -> Iterator[tuple[str, Slice]]:
     """Yield each execution's name, in order of first occurrence, with a function that selects its rows."""
+    if not table.num_rows:
+        return
     encoded = table["execution"].combine_chunks().dictionary_encode()
     encoded = encoded.combine_chunks() if isinstance(encoded, pa.ChunkedArray) else encoded
     names = encoded.dictionary.to_pylist()

@@ -102,8 +102,8 @@ class AuditStore:
                         _write_file(self.folder / "diagrams" / f"{safe_file_name(name)}-{number}.json", trace)
                     if row["shiviz"] is not None and exports_left > 0:
                         _write_file(self.folder / "shiviz" / f"{safe_file_name(name)}.log", row["shiviz"])
+                        exports_left -= 1
                     diagrams_left -= len(pictures)
-                    exports_left -= row["shiviz"] is not None
             _write_parquet(pa.Table.from_pylist(documents, schema=EXECUTIONS), self.folder / "executions.parquet")
         except OSError as error:
             raise EnvironmentProblem(f"--out {self.folder}: {error.strerror}") from None

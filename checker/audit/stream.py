@@ -19,6 +19,7 @@ from dataclasses import replace
 from pathlib import Path
 from queue import Empty, Queue
 from threading import Thread
+from typing import NamedTuple
 
 import pyarrow as pa
 import pyarrow.compute as pc
@@ -148,6 +149,13 @@ def _decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
     yield list(split_block(*buffer.add("\n")))
 
 
+class _Read(NamedTuple):
+    """When some lines arrived, and the number of the last."""
+
+    time: float
+    last_line: int
+
+
 class _Follower:
     """Parses lines as they arrive, and feeds their events to monitors.
 
@@ -163,9 +171,10 @@ class _Follower:
         self.form = LogFormat(SHIVIZ, replace(STANDARD_LAYOUT, words=options.words))
         if options.parser:
             self.form = parser_format(options.parser, options)
-        if (parser := options.parser) and (r"\n" in parser[0] or "(?P<message>" not in parser[0] or parser[1]):
-            groups = "(?<kind>...) and (?<message>...)"
-            raise UsageError(f"--follow needs a --parser for one line, with {groups}, and no --delimiter")
+            expression, delimiter = options.parser
+            if self.form.lines_per_event > 1 or "(?P<message>" not in expression or delimiter:
+                groups = "(?<kind>...) and (?<message>...)"
+                raise UsageError(f"--follow needs a --parser for one line, with {groups}, and no --delimiter")
         self.stats = ReadStats(Log(Path(name), 0, self.form, name))
         self.sample: list[Line] = []  # the first lines, from which the format is detected
         self.pending: list[Line] = []  # lines not parsed yet
@@ -182,27 +191,29 @@ class _Follower:
         self.spans: list[Span] = []  # or its spans
         self.held = self.analysed = 0  # how many of them, and the last line that was analysed
         self.field_error: UsageError | None = None
-        self.read_at: deque[tuple[float, int]] = deque()  # (time, last line) of recent reads, for SEND_TIMEOUT
+        self.reads: deque[_Read] = deque()  # the recent ones, for SEND_TIMEOUT
 
     def feed(self, lines: list[Line]) -> None:
         """Check new lines. With none, the input is idle: give up on deliveries that have waited `SEND_TIMEOUT`."""
         self.pending += lines
         if lines:
-            self.line = lines[-1][0]
-            self.read_at.append((time.monotonic(), self.line))
+            self.line, _ = lines[-1]
+            self.reads.append(_Read(time.monotonic(), self.line))
             if self.form.format == SPANS or (not self.stats.events and self._begins_with_spans()):
                 self._read_spans()
             elif self.options.parser or self._update_format(lines):
                 self._check_pending()
+        # A message has about two events, so the window is full at twice --window messages. A quarter of the events
+        # stays open, since later lines may complete them, and another quarter stays as their context.
         if self.latest and self.held > 4 * self.window:
             numbers = sorted([span.line for span in self.spans] or self._read_window()["line"].to_pylist())
-            self.analyse_window(numbers[-self.window], numbers[-2 * self.window])
+            self.analyse_window(settle=numbers[-self.window], keep=numbers[-2 * self.window])
         elif self.latest and self.analysed < self.line and self.latest.is_due:
             self.analyse_window()
-        while not lines and self.read_at and self.read_at[0][0] < time.monotonic() - SEND_TIMEOUT:
-            self._stop_waiting(self.read_at.popleft()[1])
-        if len(self.read_at) > SAMPLE_LINES:
-            self.read_at.popleft()
+        while not lines and self.reads and self.reads[0].time < time.monotonic() - SEND_TIMEOUT:
+            self._stop_waiting(self.reads.popleft().last_line)
+        if len(self.reads) > SAMPLE_LINES:
+            self.reads.popleft()
 
     def _begins_with_spans(self) -> bool:
         return not self.options.parser and has_spans("\n".join(line for _, line in self.pending[:20]), self.options)
@@ -262,7 +273,8 @@ class _Follower:
 
     def _update_format(self, lines: list[Line]) -> bool:
         """Detect the format and fields again while the sample is small; return whether messages can be parsed yet."""
-        is_known = self.form.format != SHIVIZ and not self.form.layout.missing and not self.form.clock_layout
+        is_known = self._knows_format
+        # Deliveries may have fields that sends lack, so the sample grows for longer while it has none.
         if is_known and len(self.sample) >= (SAMPLE_LINES // 10 if self.deliveries else SAMPLE_LINES):
             return True
         self.sample += [(number, line[:MAX_MATCHED_LENGTH]) for number, line in lines]
@@ -272,10 +284,14 @@ class _Follower:
         if (self.form.clock_layout or self.form.layout.sampled_fields("clock")) and len(self.sample) > 2:
             advice = "name them with --parser or --field"
             raise UsageError(f"{self.name}: --follow needs message ids, and clocks have none; {advice}")
-        is_known = self.form.format != SHIVIZ and not self.form.layout.missing and not self.form.clock_layout
-        if not is_known and len(self.sample) >= SAMPLE_LINES:
+        if not self._knows_format and len(self.sample) >= SAMPLE_LINES:
             raise EnvironmentProblem(f"{self.name}: no message in {self.line:,} lines; give --field or --parser")
-        return is_known
+        return self._knows_format
+
+    @property
+    def _knows_format(self) -> bool:
+        """Whether detection has found a format with all needed fields. Until then, `form` is a placeholder."""
+        return self.form.format != SHIVIZ and not self.form.layout.missing and not self.form.clock_layout
 
     def _match_pending(self, expression: str) -> Iterator[Entry]:
         for number, line in self.pending:
@@ -335,17 +351,16 @@ class _Follower:
         return evidence
 
     def _get_monitors(self, execution: str) -> dict[int, Monitor]:
+        """Return the monitors of an execution. If all remember too much, forget the least recently used ones."""
         found = self.monitors.pop(execution, None)  # inserted again below, as the most recently used
         found = found or {DELIVER: Monitor(self.window), RECEIVE: Monitor(self.window, "received")}
         self.monitors[execution] = found
         while len(self.monitors) > 1 and max(self.remembered, len(self.monitors)) > MAX_WINDOWS * self.window:
             monitors = self.monitors.pop(next(iter(self.monitors)))
             self.remembered -= monitors[DELIVER].size
-            self._report(monitors[self.checked_kind].stop_waiting(self.line))
-            if (
-                any(not sent.delivered for sent in monitors[self.checked_kind].recent)
-                or monitors[self.checked_kind].undelivered
-            ):
+            forgotten = monitors[self.checked_kind]
+            self._report(forgotten.stop_waiting(self.line))
+            if forgotten.undelivered or any(not sent.delivered for sent in forgotten.recent):
                 self._report([Finding(False, self.line, "an execution with undelivered messages has left --window")])
         return found
 
@@ -357,7 +372,8 @@ class _Follower:
             if event.kind in (SEND, kind) and kind in (DELIVER, self.checked_kind):
                 before, pairs, size = monitor.deliveries, monitor.pairs, monitor.size
                 findings = list(monitor.observe(event))
-                self.remembered += (monitor.size - size) * (kind == DELIVER)
+                if kind == DELIVER:  # both monitors remember the same sends
+                    self.remembered += monitor.size - size
                 if kind == self.checked_kind:
                     self.deliveries += monitor.deliveries - before
                     self.pairs += monitor.pairs - pairs
@@ -369,12 +385,16 @@ class _Follower:
 
     def _report(self, findings: Iterable[Finding]) -> None:
         for is_violation, line, text in findings:
-            self.violations += is_violation
-            self.problems += not is_violation
-            if is_violation or self.problems <= MAX_PROBLEMS_SHOWN:
-                self.emit(f"{self.name}:{line}: {'violation' if is_violation else 'not checked'}: {text}")
+            if is_violation:
+                self.violations += 1
+                self.emit(f"{self.name}:{line}: violation: {text}")
+            else:
+                self.problems += 1
+                if self.problems <= MAX_PROBLEMS_SHOWN:
+                    self.emit(f"{self.name}:{line}: not checked: {text}")
 
     def finish(self) -> None:
+        """Check what is left at the end of the log. Raises UsageError for a field that no event has had."""
         if self.pending and self.form.format != SHIVIZ:
             self._check_pending()
         self.analyse_window(self.line)

@@ -6,6 +6,8 @@ The readers convert every log to `EVENTS`. `--out` stores each finished executio
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import pyarrow as pa
 
 from precede.checker.core.trace.values import printable
@@ -121,6 +123,11 @@ EXECUTIONS = pa.schema(
 def shorten(text: str) -> str:
     """Return a name from a log in printable form: on one line and of bounded length."""
     return printable(text if len(text) <= MAX_DISPLAY_LENGTH else f"{text[: MAX_DISPLAY_LENGTH - 15]}...{text[-12:]}")
+
+
+def list_some(names: Sequence[str], limit: int, more: str = "...") -> str:
+    """Join the first `limit` names with commas, and end in `more` if there are others."""
+    return ", ".join([*names[:limit], more] if len(names) > limit else names)
 
 
 def events_from_columns(columns: dict[str, pa.Array], rows: int) -> pa.Table:

@@ -62,7 +62,7 @@ class Window:
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
         table = table.sort_by("line")
         found: set[tuple[str, str, str]] = set()
-        for name, rows in group_by_execution(table) if table.num_rows else ():
+        for name, rows in group_by_execution(table):
             analysis = analyse_execution(name, rows(table), self.words, self.rules)
             yield from self._find_violations(analysis, settle, found)
             if settle:
@@ -90,7 +90,8 @@ class Window:
                 found.add(identity := (analysis.name, one["process"], one["message"]))
                 if identity not in self.reported:
                     self.reported[identity] = one["line"]
-                    yield Finding(True, one["line"], "race: " * (kind == "race") + format_finding(kind, one))
+                    text = format_finding(kind, one)
+                    yield Finding(True, one["line"], f"race: {text}" if kind == "race" else text)
 
     def _settle(self, analysis: Analysis, settle: int, keep: int) -> Iterator[Finding]:
         """Count the deliveries and report the problems of the lines that are new up to `settle`."""

@@ -74,29 +74,29 @@ def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> 
     from matplotlib import pyplot as plt
 
     names = list(dict.fromkeys(line.name for panel in plot.panels for line in panel.lines))
-    max_rows = max(sum(bool(line.points) for line in panel.lines) for panel in plot.panels)
+    max_rows = max(len([line for line in panel.lines if line.points]) for panel in plot.panels)
     heights = [PANEL_HEIGHT, ROW_HEIGHT * (max_rows + 1)]
     size = PANEL_WIDTH * len(plot.panels), sum(heights) + 0.9
     with mpl.rc_context({"svg.hashsalt": "precede", "font.size": 10, "axes.grid": True, "grid.alpha": 0.3}):
-        canvas, axes = plt.subplots(
+        canvas, (graphs, tables) = plt.subplots(
             2, len(plot.panels), figsize=size, squeeze=False, layout="constrained", height_ratios=heights
         )
         for column, panel in enumerate(plot.panels):
-            draw_lines(panel, names, axes[0][column])
-            draw_value_table(panel, names, max_rows, axes[1][column])
+            draw_lines(panel, names, graphs[column])
+            draw_value_table(panel, names, max_rows, tables[column])
         draw_caption(canvas, rows, missing, CAPTION_WIDTH * len(plot.panels), plot.note)
         try:
             out.mkdir(parents=True, exist_ok=True)
-            paths = [out / f"{plot.name}.{ending}" for ending in ("svg", "png", "csv")]
-            with atomic_write(paths[0]) as svg, atomic_write(paths[1]) as png:
+            svg_path, png_path, csv_path = (out / f"{plot.name}.{ending}" for ending in ("svg", "png", "csv"))
+            with atomic_write(svg_path) as svg, atomic_write(png_path) as png:
                 canvas.savefig(svg, format="svg", metadata={"Date": None})
                 canvas.savefig(png, format="png", dpi=120)
         except OSError as error:
             raise EnvironmentProblem(f"{out}: cannot be written: {error.strerror}") from None
         finally:
             plt.close(canvas)
-    write_text(paths[2], format_csv(plot))
-    return paths
+    write_text(csv_path, format_csv(plot))
+    return [svg_path, png_path, csv_path]
 
 
 def style_of(name: str, names: list[str]) -> dict[str, Any]:
@@ -134,7 +134,8 @@ def draw_value_table(panel: Panel, names: list[str], max_rows: int, axes: Axes) 
     axes.set_ylim(max_rows + 0.5, -0.5)
     width = (1 - LEGEND_WIDTH) / len(columns)
     middle = {x: LEGEND_WIDTH + width * (position + 0.5) for position, x in enumerate(columns)}
-    symbol = panel.x.rsplit(" ", 1)[-1] if len(panel.x.rsplit(" ", 1)[-1]) == 1 else ""
+    *_, last_word = panel.x.split(" ")
+    symbol = last_word if len(last_word) == 1 else ""  # an axis label may end in its variable, such as n
     for x, position in middle.items():
         heading = f"{symbol} = {x:g}" if symbol else f"{x:g}"
         axes.text(position, 0, heading, ha="center", va="center", fontsize=TABLE_FONT_SIZE)
@@ -149,7 +150,10 @@ def draw_value_table(panel: Panel, names: list[str], max_rows: int, axes: Axes) 
 def format_estimate(estimate: Estimate) -> str:
     """Format a mean with three digits (or all before the decimal point), and half its interval."""
     size = abs(estimate.mean)
-    return estimate.format(0 if size >= 100 else 1 if size >= 10 else 2 if size >= 1 or not size else 3)
+    for least, decimals in ((100, 0), (10, 1), (1, 2)):
+        if size >= least:
+            return estimate.format(decimals)
+    return estimate.format(3 if size else 2)
 
 
 def draw_caption(canvas: Figure, rows: ResultRows, missing: int, width: int, note: str = "") -> None:

@@ -84,11 +84,12 @@ def _sa_group_tables(group: str, rows: ResultRows) -> list[Table]:
     for n in rows.values("processes"):
         here = rows.where(processes=n)
         by_threshold = [here.where(algorithm="sa", thresholds=list(K)) for K in sa_thresholds(n).values()]
-        others = [here.where(algorithm=name) for name in ("ks", "jang", "rst")]
+        ks, jang, rst = (here.where(algorithm=name) for name in ("ks", "jang", "rst"))
+        compared = [*by_threshold, ks, jang, rst]
         extras.append([str(n), *(_format_mean(x, "signals_per_send", 3) for x in by_threshold)])
-        volume.append([str(n), *(_format_mean(x, statistics.bytes_with_signals, 1) for x in (*by_threshold, *others))])
+        volume.append([str(n), *(_format_mean(x, statistics.bytes_with_signals, 1) for x in compared)])
         largest.append([str(n), *(str(max((r["units_most"] for r in x.rows), default="")) for x in by_threshold)])
-        lost.append([str(n), *(_format_mean(x, false_wait_ms) for x in by_threshold), _format_mean(others[2], wait_ms)])
+        lost.append([str(n), *(_format_mean(x, false_wait_ms) for x in by_threshold), _format_mean(rst, wait_ms)])
     return [
         Table(f"C-SA-FW1: extra messages for each send ({group})", extras),
         Table(f"C-SA-FW2: control bytes for each send, extra messages included ({group})", volume),

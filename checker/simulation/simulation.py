@@ -161,6 +161,25 @@ class InTransit(NamedTuple):
     number: int
 
 
+class Arrival(NamedTuple):
+    """An entry in the queue of the network. `serial` breaks ties between equal times."""
+
+    time: float
+    serial: int
+    transit: InTransit
+
+
+class SignalRecord(NamedTuple):
+    """The ends of a signal (processes from 0), its sizes (-1: unknown), and when it was sent and accepted (-1: not)."""
+
+    sender: int
+    destination: int
+    units: int
+    bytes: int
+    sent: float
+    accepted: float = -1.0
+
+
 class Simulation:
     """One run of a model on a schedule. Processes are numbered 1..n here, as in the models."""
 
@@ -177,14 +196,13 @@ class Simulation:
         self.states: list[Any] = [self.pure.call("start", p, n) for p in range(1, n + 1)]
         self.waiting: list[list[InTransit]] = [[] for _ in range(n)]  # per process: packets not yet accepted
         self.queued: list[list[int]] = [[] for _ in range(n)]  # per process: sends not yet accepted by the model
-        self.network: list[tuple[float, int, InTransit]] = []  # a heap of (arrival time, tie-breaker, packet)
+        self.network: list[Arrival] = []  # a heap
         self.transmitted = 0  # packets and timers so far
         self.extra_packets: dict[int, int] = {}  # per channel: packets that drew their own delay
         self.last_arrival: dict[int, float] = {}  # per channel, to keep FIFO order
         self.copy_of: dict[tuple[int, int, int], int] = {}  # (sender, number, destination) -> copy in the schedule
         self.sent_as: dict[tuple[int, int], int] = {}  # (sender, number) -> position in the order of sending
-        self.signals: list[tuple[int, int, int, int]] = []  # (sender, destination, units, bytes)
-        self.signal_times: list[list[float]] = []
+        self.signals: list[SignalRecord] = []
         self.pasts = PastTracker(schedule, truth)
         copies = len(schedule.dest)
         self.delivered = np.full(copies, -1.0)  # this and the arrays below become the `Outcome`
@@ -220,7 +238,7 @@ class Simulation:
         for p in range(1, s.processes + 1):
             self.set_timer(0.0, p)
         while m < sends or (self.network and (len(self.order) < len(s.dest) or self.packets_in_transit)):
-            if m < sends and (not self.network or s.sent[m] <= self.network[0][0]):
+            if m < sends and (not self.network or s.sent[m] <= self.network[0].time):
                 self.queued[s.sender[m]].append(m)
                 self.advance(float(s.sent[m]), int(s.sender[m]) + 1)
                 m += 1
@@ -239,8 +257,12 @@ class Simulation:
             self.timers.pop(p, None)
         elif p not in self.timers:
             self.timers[p] = InTransit(Signal(p, p, TIMER), -1, -1)
-            self.transmitted += 1
-            heapq.heappush(self.network, (now + TIMER_DELAYS * self.schedule.mean, self.transmitted, self.timers[p]))
+            self.enqueue(now + TIMER_DELAYS * self.schedule.mean, self.timers[p])
+
+    def enqueue(self, arrival: float, transit: InTransit) -> None:
+        """Schedule the arrival of a packet or timer."""
+        self.transmitted += 1
+        heapq.heappush(self.network, Arrival(arrival, self.transmitted, transit))
 
     def advance(self, now: float, p: int) -> None:
         """Take every step that process p can take now: queued sends, internal steps and buffered packets."""
@@ -300,7 +322,7 @@ class Simulation:
     def accept_packet(self, now: float, p: int, transit: InTransit, step: Step) -> None:
         """Apply the step in which p accepts a packet, and record the time if it is a signal."""
         if transit.number >= 0:
-            self.signal_times[transit.number][1] = now
+            self.signals[transit.number] = self.signals[transit.number]._replace(accepted=now)
         self.apply_step(now, p, step)
 
     def arrive(self, now: float, transit: InTransit) -> None:
@@ -311,7 +333,8 @@ class Simulation:
                 del self.timers[p]
                 self.apply_step(now, p, self.model.answers.step(self.states[p - 1], None))
             return
-        self.packets_in_transit -= isinstance(transit.packet, Packet)
+        if isinstance(transit.packet, Packet):
+            self.packets_in_transit -= 1
         step = self.offer_packet(p, transit)
         if step is None:
             self.waiting[p - 1].append(transit)
@@ -376,32 +399,31 @@ class Simulation:
         """Put a packet into the network, and record its size."""
         channel = (packet.sender - 1) * self.schedule.processes + packet.to - 1
         c = self.copy_of.get((*packet.message[:2], packet.to), -1) if isinstance(packet, Packet) else -1
-        if c >= 0 and c in self.under_way:
+        if c >= 0 and c in self.under_way:  # a copy that is transmitted again counts as a signal
             c = -1
         self.under_way.add(c)
         number = -1
-        if c >= 0 and self.schedule.message[c] == m:
+        if c >= 0 and self.schedule.message[c] == m:  # it leaves in the step of its send, as the workload assumes
             delay = float(self.schedule.delay[c])
         else:
             count = self.extra_packets.get(channel, 0)
             self.extra_packets[channel] = count + 1
             delay = draw_extra_delay(self.schedule.seed, channel, count, self.schedule.shape, self.schedule.mean)
         reported = (packet_size(self.model, measure, packet, self.pure.is_mutable) for measure in ("units", "bytes"))
-        sizes = [-1 if size is None else size for size in reported]
-        self.packets_in_transit += isinstance(packet, Packet)
+        units, size = (-1 if size is None else size for size in reported)
+        if isinstance(packet, Packet):
+            self.packets_in_transit += 1
         if c >= 0:
-            self.units[c], self.bytes[c] = sizes
+            self.units[c], self.bytes[c] = units, size
             digest = packet_digest(self.model, packet, self.schedule.processes)  # type: ignore[arg-type]
             self.digest[c] = np.uint64(digest or 0)
         else:
             number = len(self.signals)
-            self.signals.append((packet.sender - 1, packet.to - 1, sizes[0], sizes[1]))
-            self.signal_times.append([now, -1.0])
+            self.signals.append(SignalRecord(packet.sender - 1, packet.to - 1, units, size, sent=now))
         at = now + delay
         if self.fifo:
             at = self.last_arrival[channel] = max(at, self.last_arrival.get(channel, 0.0))
-        self.transmitted += 1
-        heapq.heappush(self.network, (at, self.transmitted, InTransit(packet, c, number)))
+        self.enqueue(at, InTransit(packet, c, number))
 
     def build_outcome(self, seconds: float) -> Outcome:
         """Return the outcome of the run. Its `parts` stay zero, because only the kernels count size components."""
@@ -414,9 +436,9 @@ class Simulation:
             digest=self.digest,
             order=np.array(self.order, np.int64),
             parts=np.zeros(SIZE_COMPONENTS, np.int64),
-            signals=np.array([s[:2] for s in self.signals], np.int32).reshape(-1, 2),
-            signal_times=np.array(self.signal_times, np.float64).reshape(-1, 2),
-            signal_sizes=np.array([s[2:] for s in self.signals], np.int64).reshape(-1, 2),
+            signals=np.array([(s.sender, s.destination) for s in self.signals], np.int32).reshape(-1, 2),
+            signal_times=np.array([(s.sent, s.accepted) for s in self.signals], np.float64).reshape(-1, 2),
+            signal_sizes=np.array([(s.units, s.bytes) for s in self.signals], np.int64).reshape(-1, 2),
             seconds=seconds,
         )
 

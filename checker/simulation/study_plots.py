@@ -71,30 +71,31 @@ def _jang_plots(rows: ResultRows) -> list[Plot]:
         here = rows.where(group=group)
         name = "" if group == "base" else _suffix(group)
         for number, (metric, label) in JANG_FIGURES.items():
-            panels = [
-                Panel(f"{load}{'' if group == 'base' else ', ' + group}", PROCESSES_LABEL, label, [
-                    _line(here.where(load=load, algorithm=a), "processes", metric, TITLES[a])
-                    for a in ("rst", "prs", "jang")
-                ])
-                for load in LOADS
-            ]  # fmt: skip
+            panels = []
+            for load in LOADS:
+                lines = [
+                    _line(here.where(load=load, algorithm=algorithm), "processes", metric, TITLES[algorithm])
+                    for algorithm in ("rst", "prs", "jang")
+                ]
+                panels.append(Panel(load if group == "base" else f"{load}, {group}", PROCESSES_LABEL, label, lines))
             plots.append(Plot(f"figure-{number}{name}", panels, group))
     return plots
 
 
 def _prs_plots(rows: ResultRows) -> list[Plot]:
     """Plot the PRS variants that carry all barriers. The others differ only in multicast, where they get a panel."""
-    label = "PRS's bytes / RST's"
-    panels = [
-        Panel(title, PROCESSES_LABEL, label, [
-            _line(rows.where(load=load, group=" ".join(form)), "processes", bytes_fraction, " ".join(form[:2]))
-            for form in PRS_VARIANTS if form[-1] == reading
-        ])
-        for title, load, reading in (
-            ("unicast", "unicast", "PRS-4a"), ("multicast", "multicast", "PRS-4a"),
-            ("multicast, less on a copy (PRS-4b)", "multicast", "PRS-4b"),
-        )
-    ]  # fmt: skip
+    panels = []
+    for title, load, wanted in (
+        ("unicast", "unicast", "PRS-4a"),
+        ("multicast", "multicast", "PRS-4a"),
+        ("multicast, less on a copy (PRS-4b)", "multicast", "PRS-4b"),
+    ):
+        lines = []
+        for *others, reading in PRS_VARIANTS:
+            if reading == wanted:
+                here = rows.where(load=load, group=" ".join([*others, reading]))
+                lines.append(_line(here, "processes", bytes_fraction, " ".join(others)))
+        panels.append(Panel(title, PROCESSES_LABEL, "PRS's bytes / RST's", lines))
     return [Plot("prs-forms", panels)]
 
 

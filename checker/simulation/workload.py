@@ -183,6 +183,7 @@ def generate_schedule(load: Workload) -> Schedule:
     copies_each = load.warmup + load.measured
     sends = copies_each / _mean_destination_count(load)
     for attempt in range(20):
+        # Each process draws the sends that it needs on average, with margins for chance and for copies in transit.
         count = int(1.05 * sends + 12 * np.sqrt(sends) + 40 + 8 * load.delay / load.interval) * 2**attempt
         schedule = _truncate_schedule(load, *_draw_sends(load, count))
         if schedule is not None:
@@ -207,7 +208,9 @@ def _draw_sends(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any],
     for i in range(n):
         stream = partial(make_stream, load.seed, i)
         intervals = draw_samples(stream(random_streams.INTERVALS), sends, load.interval_shape, load.interval)
-        at = np.cumsum(intervals) - (0 if load.interval_shape != "constant" else load.interval * (n - i - 1) / n)
+        at = np.cumsum(intervals)
+        if load.interval_shape == "constant":  # stagger the processes, which would otherwise all send at once
+            at -= load.interval * (n - i - 1) / n
         draw_destinations = _draw_unicast_destinations if load.load == "unicast" else _draw_destination_sets
         to: NDArray[Any] = draw_destinations(load, i, sends)
         has_dests = to.any(axis=1) if to.ndim == 2 else np.ones(sends, dtype=np.bool_)
@@ -228,7 +231,7 @@ def _draw_sends(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any],
 def _draw_unicast_destinations(load: Workload, i: int, sends: int) -> Ints:
     """Draw the destinations of process i's unicasts, uniformly among the other processes."""
     drawn = make_stream(load.seed, i, random_streams.DESTINATIONS).integers(0, load.processes - 1, sends)
-    return drawn + (drawn >= i)
+    return np.where(drawn >= i, drawn + 1, drawn)  # skip the sender
 
 
 def _list_copies(chosen: NDArray[Any]) -> tuple[Ints, Ints]:

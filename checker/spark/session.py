@@ -225,7 +225,10 @@ def _isolated(host: SparkSession, settings: dict[str, str]) -> Iterator[SparkSes
         if type(host)._activeSession is session:
             type(host)._activeSession = host._instantiatedSession
         with suppress(Exception):  # the Java process may be gone
-            java_class.setActiveSession(active.get()) if active.isDefined() else java_class.clearActiveSession()
+            if active.isDefined():
+                java_class.setActiveSession(active.get())
+            else:
+                java_class.clearActiveSession()
 
 
 def _silence_loggers() -> None:
@@ -309,8 +312,10 @@ def _launch_java(settings: dict[str, str], errors: int) -> None:
     try:
         gateway = launch_gateway(SparkConf().setAll(list(settings.items())), {"stderr": errors})  # type: ignore
     finally:
-        del os.environ[DRIVER_PYTHON]
-        os.environ.update({} if before is None else {DRIVER_PYTHON: before})
+        if before is None:
+            del os.environ[DRIVER_PYTHON]
+        else:
+            os.environ[DRIVER_PYTHON] = before
     _cleanup.callback(_stop_java, gateway)
     SparkContext._ensure_initialized(gateway=gateway)
 

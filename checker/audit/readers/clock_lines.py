@@ -25,9 +25,25 @@ GOVECTOR_RUN = re.compile(r"Execution #\w{3} \w{3} ")
 """GoVector's heading for an appended run: the start time of the process, which differs between processes."""
 MAX_CANDIDATES = 20
 SAMPLE_SIZE = 300
-HostPosition = tuple[int, int]
-"""Where a line names its host: (0 before the clock, 1 after it, 2 the container prefix; word index there)."""
-HOST_POSITIONS = [(0, -1), *((0, i) for i in range(8)), (1, 0), (1, 1), (1, 2), (1, -1), (0, -2), (0, -3), (2, 0)]
+BEFORE, AFTER, IN_PREFIX = range(3)
+"""The parts of a line: before its clock, after it, and the name of the container in its prefix."""
+
+
+class HostPosition(NamedTuple):
+    """Where a line names its host: in which part, and as which word of it (negative: from its end)."""
+
+    part: int
+    word: int
+
+
+HOST_POSITIONS = [
+    HostPosition(BEFORE, -1),
+    *(HostPosition(BEFORE, word) for word in range(8)),
+    *(HostPosition(AFTER, word) for word in (0, 1, 2, -1)),
+    *(HostPosition(BEFORE, word) for word in (-2, -3)),
+    HostPosition(IN_PREFIX, 0),
+]
+"""The positions to try. Of two that fit equally well, the earlier one wins."""
 
 
 class ClockLine(NamedTuple):
@@ -40,11 +56,16 @@ class ClockLine(NamedTuple):
 
     def host(self, position: HostPosition) -> str:
         """Return the word at `position` without brackets, `host=` or a path; an empty string if there is none."""
-        words, index = self.words[position[0]], position[1]
+        words, index = self.words[position.part], position.word
         word = words[index] if -len(words) <= index < len(words) else ""
         if isinstance(self.clock, dict) and word in self.clock:
             return word
         return word.rpartition("=")[2].rpartition("/")[2].strip("[]()<>:,;|@\"'")
+
+    @property
+    def other_words(self) -> list[str]:
+        """The words around the clock."""
+        return self.words[BEFORE] + self.words[AFTER]
 
     def has_host_at(self, position: HostPosition) -> bool:
         """Return whether the word at `position` can be the host."""
@@ -89,16 +110,19 @@ def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
     if not scores[clock_type, position]:
         return None
     good = {i: one for i, one in sample.items() if isinstance(one.clock, clock_type) and one.has_host_at(position)}
+    numbers = [number for number, _ in lines]
+    # Another position is a rival if it scores the same, but groups the lines into hosts differently.
     rivals = (
-        f"line {lines[i][0]:,}: both `{shorten(one.host(position))}` and `{shorten(one.host(other))}` fit as the host"
+        f"line {numbers[i]:,}: both `{shorten(one.host(position))}` and `{shorten(one.host(other))}` fit as the host"
         for other in HOST_POSITIONS
         if scores[clock_type, other] == scores[clock_type, position]
         and _partition_by_host(by_type[clock_type], other) != _partition_by_host(by_type[clock_type], position)
         for i, one in good.items()
         if one.host(other) != one.host(position)
     )
-    is_bare = 2 * sum(len(one.words[0] + one.words[1]) <= 1 for one in good.values()) > len(good)
-    return ClockLayout(position, 2 if is_bare else 1, clock_type, next(rivals, None))
+    # If most lines have only a host and a clock, the text of each event is on a line of its own.
+    bare = [one for one in good.values() if len(one.other_words) <= 1]
+    return ClockLayout(position, 2 if 2 * len(bare) > len(good) else 1, clock_type, next(rivals, None))
 
 
 def _text_offset(lines: Sequence[Line], clocks: set[int]) -> int:
@@ -110,7 +134,13 @@ def _text_offset(lines: Sequence[Line], clocks: set[int]) -> int:
 
 def _group_by_container(lines: Sequence[Line]) -> Sequence[Line]:
     """Sort the lines by container, because containers interleave the two lines of their events."""
-    return sorted(lines, key=lambda line: split_container_prefix(line[1])[0] or "")
+
+    def find_container(line: Line) -> str:
+        _, text = line
+        container, _ = split_container_prefix(text)
+        return container or ""
+
+    return sorted(lines, key=find_container)
 
 
 def _partition_by_host(lines: Sequence[ClockLine], position: HostPosition) -> list[int]:
@@ -130,7 +160,9 @@ def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> 
         now = {host: line.clock[host]} if isinstance(line.clock, dict) else dict(enumerate(line.clock))
         before, last[host] = last.get(host, {}), now
         ticks.setdefault(host, Counter()).update(k for k, count in now.items() if count == before.get(k, 0) + 1)
-        score += all(count >= before.get(k, 0) for k, count in now.items())
+        if all(count >= before.get(k, 0) for k, count in now.items()):  # one host's clock never goes back
+            score += 1
+    # An array has an entry for each host, so a word with more values than that is something else.
     if lines and isinstance(lines[0].clock, list) and len(last) > max(len(line.clock) for line in lines):
         return 0
     return score + sum(max(counts.values(), default=0) for counts in ticks.values())
@@ -139,31 +171,45 @@ def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> 
 def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, default: str) -> Iterator[Entry]:
     """Yield the events of a log, each at the line of its clock, and the lines that belong to no event."""
     lines = _group_by_container(lines) if layout.lines == 2 else lines
+    records, good = _parse_clock_lines(layout, lines)
+    side = _text_offset(lines, good) if layout.lines == 2 else 0
+    # The line beside a good clock is its text, even if that quotes a clock. Other clocks take what lines remain.
+    texts = {i + side for i in good} - good
+    texts |= {i + side for i in records.keys() - texts} - records.keys()
+    hosts = {records[i]["process"] for i in good}
+    contents = [rest for _, rest in (split_container_prefix(line) for _, line in lines)]
+    runs = _RunSplitter()
+    for i, (number, line) in enumerate(lines):
+        if heading := RUN_HEADING.match(contents[i]):
+            runs.begin(heading[1].strip())
+        elif i in records and i not in texts:
+            if i + side in texts and 0 <= i + side < len(lines):
+                records[i]["text"] = contents[i + side]
+            run = runs.run_name(records[i])
+            yield number, records[i] | {"execution": f"{default}: {run}" if run else default}
+        elif i not in texts and not line.strip().isdigit():  # a bare number is no event
+            yield number, _skip(line, hosts, words)
+
+
+def _parse_clock_lines(layout: ClockLayout, lines: Sequence[Line]) -> tuple[dict[int, Record], set[int]]:
+    """Return the record of each line with a clock by its index, and the indices of those that fit the layout well."""
     records, good = {}, set()
     for i, (_, line) in enumerate(lines):
         if (split := parse_clock_line(line)) and isinstance(split.clock, layout.clock_type):
             host = split.host(layout.host_position)
-            text = " ".join(word for word in split.words[0] + split.words[1] if host not in (word, word.strip("[]:")))
+            text = " ".join(word for word in split.other_words if host not in (word, word.strip("[]:")))
             records[i] = {"process": host, "clock": split.clock_text, "time": split.time, "text": text}
             if split.has_host_at(layout.host_position) and not (layout.lines == 2 and text):
                 good.add(i)
-    side = _text_offset(lines, good) if layout.lines == 2 else 0
-    texts = {i + side for i in good} - good
-    texts |= {i + side for i in records.keys() - texts} - records.keys()
-    hosts = {records[i]["process"] for i in good}
-    runs = _RunSplitter()
-    for i, (number, line) in enumerate(lines):
-        if heading := RUN_HEADING.match(split_container_prefix(line)[1]):
-            runs.begin(heading[1].strip())
-        elif i in records and i not in texts:
-            if i + side in texts and 0 <= i + side < len(lines):
-                records[i]["text"] = split_container_prefix(lines[i + side][1])[1]
-            run = runs.run_name(records[i])
-            yield number, records[i] | {"execution": f"{default}: {run}" if run else default}
-        elif i not in texts and not line.strip().isdigit():
-            is_torn = line == TOO_LONG or not hosts.isdisjoint(word.strip("[]:") for word in line.split(maxsplit=4)[:4])
-            is_event = is_torn and ("{" in line or words.find_verb(line))
-            yield number, Skipped(f"no clock can be read in {shorten(line)}" if is_event else None)
+    return records, good
+
+
+def _skip(line: str, hosts: set[str], words: Vocabulary) -> Skipped:
+    """Skip a line. It is a damaged event if it begins with a host, and has a verb or the start of a clock."""
+    first_words = (word.strip("[]:") for word in line.split(maxsplit=4)[:4])
+    may_name_host = line == TOO_LONG or not hosts.isdisjoint(first_words)
+    is_event = may_name_host and ("{" in line or words.find_verb(line))
+    return Skipped(f"no clock can be read in {shorten(line)}" if is_event else None)
 
 
 class _RunSplitter:
@@ -172,18 +218,23 @@ class _RunSplitter:
     def __init__(self) -> None:
         self.title = ""
         self.titles: Counter[str] = Counter()
-        self.count: Counter[str | None] = Counter()
-        self.clocks: dict[str, tuple[str, str]] = {}
+        self.starts: Counter[str | None] = Counter()  # how often each host has started
+        self.clocks: dict[str, tuple[str, str]] = {}  # each host's first and latest clock since the heading
 
     def begin(self, title: str) -> None:
+        """Start a new run at a heading."""
         self.titles[title] += 1
-        self.title = "" if GOVECTOR_RUN.match(title) else title + f" ({self.titles[title]})" * (self.titles[title] > 1)
         self.clocks = {}
+        if GOVECTOR_RUN.match(title):
+            self.title = ""
+        else:
+            self.title = title if self.titles[title] == 1 else f"{title} ({self.titles[title]})"
 
     def run_name(self, record: Record) -> str:
         """Return the name of an event's run: its heading, "run N" once there are several runs, or else ""."""
         host, clock = record["process"], record["clock"]
         first, last = self.clocks.get(host, (clock, ""))
-        self.count[host] += clock == first != last
+        if clock == first and clock != last:  # a clock that merely does not tick is no restart
+            self.starts[host] += 1
         self.clocks[host] = first, clock
-        return self.title or (f"run {self.count[host]}" if self.titles or self.count[host] > 1 else "")
+        return self.title or (f"run {self.starts[host]}" if self.titles or self.starts[host] > 1 else "")

@@ -30,7 +30,8 @@ def parse_clock(text: str) -> Clock | str:
         return f"the clock is neither a map nor an array of whole numbers: {shorten(text)}"
     if len(found) > MAX_ENTRIES:
         return f"the clock has more than {MAX_ENTRIES} entries"
-    for name, count in found.items() if isinstance(found, dict) else enumerate(found):
+    entries = found if isinstance(found, dict) else dict(enumerate(found))
+    for name, count in entries.items():
         if type(count) is not int or not 0 <= count <= MAX_COUNT:
             return f"the clock's entry for {shorten(str(name))} is not a whole number from 0 to 2^53"
     return found
@@ -44,5 +45,7 @@ def _parse_value(text: str) -> Any:
         return [int(count) for count in re.findall(r"\d+", inner)]
     clock, offset = {}, 0
     while entry := _ENTRY.match(inner, offset):
-        clock[entry[1] or entry[2] or entry[3] or ""], offset = int(entry[4]), entry.end()
+        double_quoted, single_quoted, bare, count = entry.groups()
+        clock[double_quoted or single_quoted or bare or ""] = int(count)
+        offset = entry.end()
     return clock if clock and offset == len(inner) else None

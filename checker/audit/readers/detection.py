@@ -85,6 +85,14 @@ class LogFormat:
     parser: shiviz.Parser | None = None
     skip: int = 0
 
+    @property
+    def lines_per_event(self) -> int:
+        """How many lines of the log describe one event."""
+        if self.parser:
+            expression, _ = self.parser
+            return 1 + expression.count(r"\n")
+        return self.clock_layout.lines if self.clock_layout else 1
+
     def read_entries(self, lines: Iterable[Line], default: str = "") -> Iterator[Entry]:
         """Parse the lines into entries, for the formats that are read line by line."""
         if self.header:
@@ -219,8 +227,7 @@ class _Fit(NamedTuple):
     @property
     def score(self) -> tuple[bool, int]:
         """A format with events beats any without. Then the one wins that explains more lines."""
-        lines_per_event = self.form.clock_layout.lines if self.form.clock_layout else 1
-        return (True, len(self.events) * lines_per_event) if self.events else (False, self.records)
+        return (True, len(self.events) * self.form.lines_per_event) if self.events else (False, self.records)
 
 
 def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -> LogFormat | None:

@@ -55,7 +55,8 @@ def read_chunks(path: Path) -> Iterator[str]:
 
 def read_head(path: Path) -> str:
     """Return the first chunk of a log. Read a few more, to reject a gzip decompression bomb early."""
-    return next(iter(list(islice(read_chunks(path), 10))), "")
+    chunks = list(islice(read_chunks(path), 10))
+    return chunks[0] if chunks else ""
 
 
 def read_whole_text(path: Path) -> str:
@@ -79,10 +80,11 @@ class LineBuffer:
 
     def add(self, piece: str) -> Line:
         """Add a chunk. Return the number of the first line that it completes, and all such lines as one string."""
-        first, cut, number, text = piece.find("\n"), piece.rfind("\n") + 1, self.line, ""
+        number, text = self.line, ""
+        first_end, cut = piece.find("\n"), piece.rfind("\n") + 1  # from `cut` on, a line is unfinished
         if cut:
-            is_long = self._length + first > MAX_LINE_LENGTH
-            text = TOO_LONG + piece[first:cut] if is_long else "".join([*self._rest, piece[:cut]])
+            is_long = self._length + first_end > MAX_LINE_LENGTH
+            text = TOO_LONG + piece[first_end:cut] if is_long else "".join([*self._rest, piece[:cut]])
             self.line += text.count("\n")
             self._rest, self._length = [], 0
         self._length += len(piece) - cut

@@ -188,23 +188,8 @@ class _Sample:
         self.kinds: dict[int, int | None] = {}
 
     def layout(self) -> FieldLayout:
-        """Assign fields to each meaning in turn, and return the layout with the ignored fields and the warnings."""
-        self._assign("clock", [name for name in self._candidates("clock") if self._holds_clocks(name)])
-        self._choose_kind()
-        self._choose_process()
-        self._choose_message()
-        self._assign("destinations", [name for name in self._candidates("destinations") if not self._is_topic(name)])
-        topics = filter(self._is_topic, self._candidates("destinations"))
-        self._assign("channel", [*self._candidates("channel"), *topics])
-        for meaning in ("sender", "partition", "time", "execution", "text"):
-            self._assign(meaning, self._candidates(meaning))
-        self._choose_replicas()
-        for meaning in ("group", "status", "end", "trace") if not self.fields["clock"] else ():
-            self._assign(meaning, self._candidates(meaning))
-        is_start = any("start" in name.lower() for name in self.fields["time"])  # else it may be the end
-        self._assign("duration", self._candidates("duration") * is_start)
-        guessed = guess_key_field([*self._unassigned_fields(), *self.fields["partition"]])
-        self.fields["key"] = guessed if self.key is None else self.key
+        """Assign fields to all meanings, and return the layout with the ignored fields and the warnings."""
+        self._assign_all()
         ignored, doubts = self._unassigned_fields(), self._doubts()
         if self.fields["kind"] and self.fields["message"] and "clock" not in self.overrides:
             ignored += self.fields.pop("clock")  # message ids are more informative than clocks
@@ -218,16 +203,40 @@ class _Sample:
         layout = FieldLayout(self.fields, self.words, examples, ignored, doubts, is_wrapped=ENVELOPE in self.values)
         return replace(layout, has_other_output=self._has_other_output())
 
+    def _assign_all(self) -> None:
+        """Give each field at most one meaning. Names such as `event` or `msg` have several, so the order matters."""
+        self._assign("clock", [name for name in self._candidates("clock") if self._holds_clocks(name)])
+        self._choose_kind()
+        self._choose_process()
+        self._choose_message()
+        self._assign("destinations", [name for name in self._candidates("destinations") if not self._is_topic(name)])
+        topics = filter(self._is_topic, self._candidates("destinations"))
+        self._assign("channel", [*self._candidates("channel"), *topics])
+        for meaning in ("sender", "partition", "time", "execution", "text"):
+            self._assign(meaning, self._candidates(meaning))
+        self._choose_replicas()
+        if not self.fields["clock"]:  # logs with clocks have no handlers
+            for meaning in ("group", "status", "end", "trace"):
+                self._assign(meaning, self._candidates(meaning))
+        is_start = any("start" in name.lower() for name in self.fields["time"])  # else it may be the end
+        self._assign("duration", self._candidates("duration") if is_start else [])
+        guessed = guess_key_field([*self._unassigned_fields(), *self.fields["partition"]])
+        self.fields["key"] = guessed if self.key is None else self.key
+
     def _has_other_output(self) -> bool:
         """Return whether there are records without a kind, and fewer of them than events may be about messages."""
         ids = {id for row, id in self._column("message").items() if self.kinds.get(row)}
-        others: dict[int, bool] = {}
-        for values in self.values.values() if ids else ():
+        if not ids:
+            return False
+        others: dict[int, bool] = {}  # for each record without a kind, whether it has an id or a verb
+        for values in self.values.values():
             for row in (row for row in values if row not in self.kinds and not others.get(row)):
                 text = to_string(values[row])[:MAX_SCANNED_LENGTH]
                 parts = {text, *text.split(), *re.findall(r"[\w-]+", text)}
                 others[row] = not ids.isdisjoint(parts) or bool(self.words.find_verb(text))
-        return not all(others.values()) and sum(others.values()) < sum(map(bool, self.kinds.values()))
+        suspects = [row for row, is_suspect in others.items() if is_suspect]
+        events = [row for row, kind in self.kinds.items() if kind]
+        return len(suspects) < len(others) and len(suspects) < len(events)
 
     def _assigned_fields(self) -> set[str]:
         return {name for names in self.fields.values() for name in names}
@@ -238,6 +247,7 @@ class _Sample:
 
     def _candidates(self, meaning: str) -> list[str]:
         """Return the unassigned fields whose names suggest this meaning, likeliest first."""
+        # The exact name is best, a prefix of the line worst; then outer names beat inner ones, and usual beat rare.
         spellings, ranks = FIELD_NAMES[meaning], {}
         for name in self._unassigned_fields():
             if meaning not in ("clock", "text") and all(isinstance(v, dict) for v in self.values[name].values()):
@@ -276,6 +286,7 @@ class _Sample:
         fitting = [name for name, kinds in known.items() if kinds and name in named]
         if not self.fields["clock"] and not fitting:
             fitting = [name for name, kinds in known.items() if 2 * len(kinds) > len(self.values[name])]
+        # The best field has the most different kinds, and then the most known verbs.
         fitting.sort(key=lambda name: (name != "kind", -len(set(known[name])), -len(known[name])))
         self._assign("kind", fitting or [name for name in named if name != "event" or not self.fields["clock"]])
         self.kinds = {row: self.words.kind(word) for row, word in self._column("kind").items()}
@@ -304,7 +315,7 @@ class _Sample:
             identities: dict[int, object] = dict(self._column("process"))
             candidates = [name for name in self._candidates("instance") if is_service or is_named(name, MACHINE_NAMES)]
             chosen: list[str] = []
-            for name in candidates:
+            for name in candidates:  # keep each field that splits some process further
                 finer = {row: (one, to_string(self.values[name].get(row))) for row, one in identities.items()}
                 known = {row for row in finer if row in self.values[name]}
                 if len({finer[row] for row in known}) > len({identities[row] for row in known}):

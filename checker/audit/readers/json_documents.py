@@ -71,10 +71,9 @@ def read_entries(path: Path, words: Vocabulary) -> list[Entry]:
             found = [(line, record) for line, value in found for record in parse_log_records(value)]
         except PARSE_ERRORS:
             raise EnvironmentProblem(f"{path}: not logs of OpenTelemetry: a field is malformed") from None
-    elif len(found) == 1 and isinstance(found[0][1], dict):
-        lists = [v for v in flatten_record(found[0][1]).values() if isinstance(v, list) and v]
-        records = [r for some in lists for r in _read_query_result(some) or some * isinstance(some[0], dict)]
-        found = [(1, record) for record in records] or found
+    elif len(found) == 1:
+        [(_, document)] = found
+        found = [(1, record) for record in _find_listed_records(document)] or found
     if len({line for line, _ in found}) < len(found):
         found = [(number, value) for number, (_, value) in enumerate(found, 1)]
     return [
@@ -83,13 +82,27 @@ def read_entries(path: Path, words: Vocabulary) -> list[Entry]:
     ]
 
 
+def _find_listed_records(document: Any) -> list[Any]:
+    """Return the records in the lists of an object such as `{"events": [...]}`; [] if it has none."""
+    if not isinstance(document, dict):
+        return []
+    records = []
+    for items in flatten_record(document).values():
+        if isinstance(items, list) and items:
+            records += _read_query_result(items) or (items if isinstance(items[0], dict) else [])
+    return records
+
+
 def _read_query_result(rows: list[Any]) -> list[Any]:
     """Return the records of Loki's streams or of CloudWatch Logs Insights, oldest first; [] for other lists."""
     try:
         if isinstance(rows[0], list):
             records = [{cell["field"]: cell["value"] for cell in row if cell["field"] != "@ptr"} for row in rows]
             return _sort_oldest_first([records], "@timestamp") if "@timestamp" in records[0] else records
-        streams = [[{"labels": r["stream"], "line": v[1], "timestamp": int(v[0])} for v in r["values"]] for r in rows]
+        streams = [
+            [{"labels": row["stream"], "line": line, "timestamp": int(time)} for time, line, *_ in row["values"]]
+            for row in rows
+        ]
         return _sort_oldest_first(streams, "timestamp")
     except (KeyError, TypeError, ValueError, IndexError, OverflowError):
         return []

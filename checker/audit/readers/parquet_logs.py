@@ -88,6 +88,15 @@ def row_group_sizes(path: Path) -> list[int]:
         return [source.metadata.row_group(group).total_byte_size for group in range(source.num_row_groups)]
 
 
+def _extract_inner_field(table: pa.Table, name: str) -> pa.Array:
+    """Return the field "outer.inner" of a column of structs or maps, as strings."""
+    outer, _, inner = name.partition(".")
+    is_map = pa.types.is_map(table[outer].type)
+    values = (_convert_value(value, is_map) for value in table[outer].to_pylist())
+    found = (flatten_record(value).get(inner) if isinstance(value, dict) else None for value in values)
+    return pa.array([None if value is None else to_string(value) for value in found], pa.string())
+
+
 def read_row_groups(
     path: StoragePath, groups: range | None, layout: FieldLayout, file: int, default: str
 ) -> Iterator[pa.Table]:
@@ -101,12 +110,6 @@ def read_row_groups(
             table = pa.Table.from_batches([batch])
             table.validate(full=True)  # strings from the file may be invalid UTF-8
             for name in inner:
-                outer, _, part = name.partition(".")
-                is_map = pa.types.is_map(table[outer].type)
-                values = (_convert_value(value, is_map) for value in table[outer].to_pylist())
-                parts = (flatten_record(value).get(part) if isinstance(value, dict) else None for value in values)
-                table = table.append_column(
-                    name, pa.array([p if p is None else to_string(p) for p in parts], pa.string())
-                )
+                table = table.append_column(name, _extract_inner_field(table, name))
             yield normalise_table(table, np.arange(row, row + table.num_rows), file, default, layout)
             row += table.num_rows

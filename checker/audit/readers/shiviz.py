@@ -69,8 +69,8 @@ def compile_regex(expression: str) -> re.Pattern[str]:
 def resolve_parser(expression: str, delimiter: str | None) -> tuple[str, str | None]:
     """Return an expression (or a named built-in one) and its delimiter in Python's syntax. Raises UsageError."""
     if expression in KNOWN_PARSERS:
-        known = KNOWN_PARSERS[expression]
-        expression, delimiter = known[0], delimiter or known[1]
+        expression, usual_delimiter = KNOWN_PARSERS[expression]
+        delimiter = delimiter or usual_delimiter
     captured_fields = {GROUP_FIELDS.get(group) for group in compile_regex(expression).groupindex}
     missing = [name for name in REQUIRED_GROUPS if GROUP_FIELDS[name] not in captured_fields]
     if missing and not {"kind", "message"} <= captured_fields:
@@ -88,7 +88,8 @@ Parser = tuple[str, str | None]
 
 def parser_layout(parser: Parser, key: str | None, words: Vocabulary) -> FieldLayout:
     """Return the layout of the records of a parser. `key` names a group. Raises UsageError if there is none such."""
-    groups = list(re.compile(parser[0]).groupindex)
+    expression, _ = parser
+    groups = list(re.compile(expression).groupindex)
     if key and key not in groups:
         raise UsageError(f"--key {key}: the expression of --parser has no group (?<{key}>...)")
     captured = {GROUP_FIELDS.get(group) for group in groups}
@@ -115,8 +116,9 @@ def read_entries(
     path: Path, parser: Parser, seconds: float, skip: int, words: Vocabulary, default: str
 ) -> Iterator[Entry]:
     """Yield an entry for each match after the first `skip` lines of a log, and for each unmatched line."""
-    has_ids = "(?P<kind>" in parser[0]
-    for run, line, found in run_regex(path, *parser, seconds, skip):
+    expression, delimiter = parser
+    has_ids = "(?P<kind>" in expression  # with clocks instead, a line that mentions a send may be any event's text
+    for run, line, found in run_regex(path, expression, delimiter, seconds, skip):
         if isinstance(found, str):
             yield line, skip_line(found, words) if has_ids else Skipped()
         else:

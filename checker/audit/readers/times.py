@@ -63,7 +63,9 @@ def _parse_time(text: str, date_order: str, thousands: str) -> float | None:
     hour, minute, second, am_pm, sign, zone_hours, zone_minutes = found.groups()
     date = f"{text[: found.start()]} {text[found.end() :]}".strip()
     day = _parse_date(date, date_order) if date else 0.0
-    hours = int(hour) % 12 + 12 * (am_pm in "Pp") if am_pm else int(hour)
+    hours = int(hour)
+    if am_pm:
+        hours = hours % 12 + (12 if am_pm.upper() == "P" else 0)
     zone = int(f"{sign}1") * (60 * int(zone_hours) + int(zone_minutes or 0)) if sign else 0
     seconds = 3600 * hours + 60 * (int(minute) - zone) + float((second or "0").replace(",", "."))
     return None if day is None else day + seconds
@@ -87,7 +89,9 @@ def _parse_date(date: str, date_order: str) -> float | None:
     parts = re.findall(r"\d+|[A-Za-z]+", date)
     if len(parts) == 2:  # syslog leaves the year out
         parts.append("2000")
-    for form in (*_DATE_FORMATS, f"{date_order} %Y", f"{date_order} %y") if 3 <= len(parts) <= 4 else ():
+    if not 3 <= len(parts) <= 4:  # day, month and year, perhaps with the day of the week
+        return None
+    for form in (*_DATE_FORMATS, f"{date_order} %Y", f"{date_order} %y"):
         with suppress(ValueError):
             return datetime.strptime(" ".join(parts), form).replace(tzinfo=UTC).timestamp()
     return None

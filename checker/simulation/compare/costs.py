@@ -155,13 +155,13 @@ class MeasuredSimulation(Simulation):
         """Record when a copy first leaves. If the model does not report the packet's size, estimate it."""
         signals = len(self.signals)
         super().transmit(now, packet, m)
-        if isinstance(packet, Packet) and len(self.signals) == signals:
+        if isinstance(packet, Packet) and len(self.signals) == signals:  # a repeated copy counts as a signal
             c = self.copy_of[packet.message.sender, packet.message.number, packet.to]
             self.left_at[c] = now
             if self.bytes[c] < 0:
                 self.bytes[c] = self.estimate_bytes(packet)
-        elif self.signals[-1][3] < 0:
-            self.signals[-1] = (*self.signals[-1][:3], self.estimate_bytes(packet))
+        elif self.signals[-1].bytes < 0:
+            self.signals[-1] = self.signals[-1]._replace(bytes=self.estimate_bytes(packet))
 
     def estimate_bytes(self, packet: Packet | Signal) -> int:
         """Estimate the size of a packet's control information from its contents, as for a state."""

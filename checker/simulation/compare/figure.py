@@ -46,7 +46,8 @@ def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, 
             for axes, name in zip(panels, PANELS, strict=True):
                 _draw_panel(axes, [point for point in row if name in point.means], name, x_field, models)
         violators = {point.model for point in points if point.has_violations}
-        labels = [f" {model}" + " (violated)" * (model in violators) for model in models]
+        # Matplotlib omits labels that begin with an underscore, so each begins with a space.
+        labels = [f" {model} (violated)" if model in violators else f" {model}" for model in models]
         lines = [Line2D([], [], **style_of(model, models)) for model in models]
         canvas.legend(lines, labels, loc="outside upper center", ncols=3, frameon=False)
         canvas.supxlabel("\n".join(caption), fontsize=8)
@@ -75,8 +76,9 @@ def _draw_panel(axes: Axes, points: Sequence[Point], name: str, x_field: str, mo
         axes.set_xscale("log")
     axes.set_xticks(ticks, [f"{x:g}" for x in ticks])
     axes.set_xlabel("processes" if x_field == "processes" else "mean delay, s")
-    least, *_, most = sorted(2 * [point.means[name].mean for point in points])
-    if most > 10 * least > 0:
+    means = [point.means[name].mean for point in points]
+    least, most = min(means), max(means)
+    if least > 0 and most > 10 * least:
         axes.set_yscale("log")
         axes.set_ylim(least / 2, most * 2)
         axes.yaxis.set_major_locator(LogLocator(subs=(1,) if most > 300 * least else (1, 3), numticks=20))

@@ -16,15 +16,22 @@ from ..statistics import Estimate, Row, estimate_mean
 from ..workload import Workload
 from .value_sizes import SIZE_RULE
 
+
+class Column(NamedTuple):
+    """The heading of a metric, and the factor that converts it to the unit of the heading."""
+
+    heading: str
+    factor: float = 1
+
+
 COLUMNS = {
-    "bytes": ("bytes", 1),
-    "packets": ("packets", 1),
-    "latency": ("latency, ms", 1e3),
-    "latency_99": ("99th percentile, ms", 1e3),
-    "memory": ("memory, bytes", 1),
-    "processor_seconds": ("processor, us", 1e6),
+    "bytes": Column("bytes"),
+    "packets": Column("packets"),
+    "latency": Column("latency, ms", 1e3),
+    "latency_99": Column("99th percentile, ms", 1e3),
+    "memory": Column("memory, bytes"),
+    "processor_seconds": Column("processor, us", 1e6),
 }
-"""The heading of each metric, and the factor that converts it to the unit of the heading."""
 MAIN_COLUMNS = ("bytes", "packets", "latency", "memory")
 GROWTH_THRESHOLD = 1.1
 """A point is not in a steady state if, with every seed, bytes or latency grew by this factor while measured."""
@@ -66,7 +73,7 @@ def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) ->
     points = []
     for (delay, processes, index), runs in sorted(grouped.items()):
         measured = [name for name in COLUMNS if all(run[name] is not None for run in runs)]
-        means = {name: estimate_mean(run[name] * COLUMNS[name][1] for run in runs) for name in measured}
+        means = {name: estimate_mean(run[name] * COLUMNS[name].factor for run in runs) for name in measured}
         points.append(Point(models[index], processes, delay, runs, means))
     return points
 
@@ -96,7 +103,7 @@ def _describe_models(models: Collection[LoadedModel]) -> Iterator[str]:
 
 def table_rows(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:
     """Return the cells of the summary table. The first row holds the headings."""
-    cells = [["delay, s", "n", "model", *(COLUMNS[name][0] for name in columns), ""]]
+    cells = [["delay, s", "n", "model", *(COLUMNS[name].heading for name in columns), ""]]
     for point in points:
         values = [format_estimate(point.means[name]) if name in point.means else "not measured" for name in columns]
         applies = {
@@ -122,7 +129,7 @@ def format_remarks(points: Sequence[Point]) -> list[str]:
             lines.append(f"incomplete: {model} sent so many packets that a run was cut off.")
         if any(run["bytes_estimated"] for run in runs):
             lines.append(f"{model} lacks control_bytes or signal_bytes, so in its packets {SIZE_RULE}.")
-        if any(run["engine"] == "model" and run[COUNTS[0]] is None for run in runs):
+        if any(run["engine"] == "model" and run["causal_order_violations"] is None for run in runs):
             lines.append(f"{model}: a run was too long for its order of deliveries to be checked.")
     if any(point.is_growing for point in points):
         lines.append(
@@ -153,7 +160,7 @@ def format_csv(points: Sequence[Point]) -> str:
         model = escape_csv_formula(point.model)
         for name, mean in point.means.items():
             bounds = [f"{x:.6g}" if mean.seeds > 1 else "" for x in (mean.low, mean.high)]
-            where = [f"{point.delay:g}", point.processes, model, COLUMNS[name][0]]
+            where = [f"{point.delay:g}", point.processes, model, COLUMNS[name].heading]
             flags = int(point.is_growing), int(point.has_violations)
             writer.writerow([*where, f"{mean.mean:.6g}", *bounds, mean.seeds, *flags])
     return text.getvalue()

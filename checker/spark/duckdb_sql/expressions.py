@@ -232,7 +232,8 @@ class Scope:
             case "like":
                 this, pattern, negated = node_args(node, "this", "expression", "negate")
                 require(pattern.is_string)
-                sql = f"{self.translate(this, TEXT).sql} {'NOT ' * bool(negated)}LIKE {quote_string(pattern.this)}"
+                operator = "NOT LIKE" if negated else "LIKE"
+                sql = f"{self.translate(this, TEXT).sql} {operator} {quote_string(pattern.this)}"
             case "in" if node.args.get("query"):
                 value, rows = map(self.translate, node_args(node, "this", "query"))
                 require(value.type == rows.type != BOOLEAN)

@@ -66,11 +66,11 @@ def _parse(sql: str) -> Any:
         raise NeedsSpark from None
     require(tokens and tokens[0].token_type.name in ("SELECT", "WITH") and tokens[-1].text != ",")
     for first, second in pairwise(tokens):
-        kinds = first.token_type.name, second.token_type.name
-        if kinds[1] == "L_PAREN" and re.match(r"\w", first.text):
+        before, after = first.token_type.name, second.token_type.name
+        if after == "L_PAREN" and re.match(r"\w", first.text):
             require(first.text.lower().split()[-1] in WORDS_BEFORE_PARENTHESIS)
-        require(kinds[1] != "PLUS" or kinds[0] in OPERAND_ENDS)  # the parser drops a plus sign, and stray commas
-        require(kinds[0] != "COMMA" or kinds[1] not in ("COMMA", "FROM", "R_PAREN"))
+        require(after != "PLUS" or before in OPERAND_ENDS)  # the parser drops a plus sign, and stray commas
+        require(before != "COMMA" or after not in ("COMMA", "FROM", "R_PAREN"))
     return tree
 
 
@@ -81,6 +81,15 @@ def _contains_node(node: Any, *keys: str) -> bool:
 def _alias_name(alias: Any) -> str:
     """Return a table alias in lower case, or "". Raises NeedsSpark if the alias also names columns."""
     return str(node_args(alias, "this")[0].name).lower() if alias else ""
+
+
+def _translate_limit(limit: Any) -> str:
+    """Return the LIMIT clause with a leading space, or "" if there is none. Spark's limit is a 32-bit integer."""
+    if not limit:
+        return ""
+    rows = expressions.parse_natural(*node_args(limit, "expression"))
+    require(rows is not None and rows < 2**31)
+    return f" LIMIT {rows}"
 
 
 @dataclass(frozen=True)
@@ -97,7 +106,8 @@ class SelectTranslator:
         with_clause = node_args(node, *clauses, *(("order", "limit") if outermost else ()))[0]
         inner = SelectTranslator(dict(self.tables), self.numbers)
         definitions = []
-        for table in node_args(with_clause, "expressions")[0] if with_clause else []:
+        [named_queries] = node_args(with_clause, "expressions") if with_clause else [[]]
+        for table in named_queries:
             query, alias = node_args(table, "this", "alias")
             require(_alias_name(alias) not in inner.tables)
             relation, name = inner.translate_select(query), f"t{next(self.numbers)}"
@@ -121,12 +131,13 @@ class SelectTranslator:
         source, columns = self._translate_from(node)
         scope = self._make_scope(columns)
         terms = [term for item in node.expressions for term in self._translate_select_item(item, scope)]
-        explodes = sum(item.unalias().key == "explode" for item in node.expressions)
+        explodes = [item for item in node.expressions if item.unalias().key == "explode"]
         is_plain = not (group or distinct or any(_contains_node(item, *AGGREGATES) for item in node.expressions))
-        require(terms and explodes <= is_plain and not (distinct and node_args(distinct)))
+        require(terms and not (distinct and node_args(distinct)))
+        require(not explodes or (len(explodes) == 1 and is_plain))  # DuckDB would zip two lists, and not cross them
         outputs = self._make_scope([Column("", term) for term in terms])
         full_scope = self._make_scope(columns + outputs.columns)
-        sql = f"SELECT {'DISTINCT ' * bool(distinct)}{format_select_list(terms)} FROM {source}"
+        sql = f"{'SELECT DISTINCT' if distinct else 'SELECT'} {format_select_list(terms)} FROM {source}"
         if where:
             sql += f" WHERE {scope.translate(where.this, BOOLEAN).sql}"
         if group:
@@ -147,11 +158,7 @@ class SelectTranslator:
         if order or (outermost and not is_plain):  # the columns break ties, so that every run gives the same order
             keys = [*expressions.translate_order_by(order, sort_key), *map(str, range(1, len(terms) + 1))]
             sql += f" ORDER BY {', '.join(keys)}"
-        if limit:
-            rows = expressions.parse_natural(*node_args(limit, "expression"))
-            require(rows is not None and rows < 2**31)
-            sql += f" LIMIT {rows}"
-        return Relation(sql, terms)
+        return Relation(sql + _translate_limit(limit), terms)
 
     def _translate_select_item(self, item: Any, scope: Scope) -> list[Term]:
         if item.key == "star":

@@ -37,6 +37,7 @@ from precede.checker.search.explicit.visited import half_of, rehash_states
 from precede.checker.support.errors import ModelError
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
+from precede.checker.support.verdicts import Verdict
 from ..session import SINGLE_JVM_MASTER, check_options, resolve_master, spark_session
 from ..storage import StoragePath
 from .fingerprints import collision_probability, fingerprint_states
@@ -148,29 +149,53 @@ def explore_on_spark(
                 run.run_with_jobs(jobs)
             except Aborted:
                 raise ModelError(f"{calls.loaded.name}: a call does not return") from None
-            lasso, is_skipped = None, False
             watch.finished = True
             run.raise_failure()
-            if run.complete and "Delivery" in bits and bits["Delivery"] not in run.violations and not space.graded:
-                is_skipped = run.states > MAX_CYCLE_SEARCH_STATES
-                lasso = None if is_skipped else find_undelivered_lasso(run)
-            run.find_paths()
-            results = [
-                build_property_result(run, name, bits[name])
-                if name in bits
-                else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
-                for name in map(property_name, properties)
-            ]
+            results = _decide_properties(run, properties, bits)
     except ForwardingNeeded:
         folder.start_again(describe_problem(calls, bounds, properties, scenario, to_the_end))
         raise
     finally:
         folder.close()
-    if lasso is not None:
-        results = [build_delivery_lasso_result(run, *lasso) if p.name == "Delivery" else p for p in results]
-    if is_skipped:
-        undecided = PropertyResult("Delivery", "incomplete", note=CYCLES_SKIPPED_NOTE)
-        results = [undecided if p.name == "Delivery" else p for p in results]
+    return _build_result(run, calls, properties, results, scenario, loss_notes)
+
+
+def _decide_properties(
+    run: SparkSearch, properties: tuple[str | UserProperty, ...], bits: dict[str, int]
+) -> list[PropertyResult]:
+    """Return the result for each property, with its counterexample, once the search has ended."""
+    # Without a deadlock, Delivery can fail only in a fair cycle, and a graded state space has no cycles.
+    is_open = run.complete and "Delivery" in bits and bits["Delivery"] not in run.violations
+    delivery = _check_fair_cycles(run) if is_open and not run.space.graded else None
+    run.find_paths()
+    results = []
+    for name in map(property_name, properties):
+        if name == "Delivery" and delivery is not None:
+            results.append(delivery)
+        elif name in bits:
+            results.append(build_property_result(run, name, bits[name]))
+        else:
+            results.append(PropertyResult(name, Verdict.NOT_APPLICABLE, note=MINIMALITY_NEEDS_FACTS))
+    return results
+
+
+def _check_fair_cycles(run: SparkSearch) -> PropertyResult | None:
+    """Return the result for Delivery if a fair cycle violates it or there are too many states to look; else None."""
+    if run.states > MAX_CYCLE_SEARCH_STATES:
+        return PropertyResult("Delivery", Verdict.INCOMPLETE, note=CYCLES_SKIPPED_NOTE)
+    lasso = find_undelivered_lasso(run)
+    return None if lasso is None else build_delivery_lasso_result(run, *lasso)
+
+
+def _build_result(
+    run: SparkSearch,
+    calls: ModelCalls,
+    properties: tuple[str | UserProperty, ...],
+    results: list[PropertyResult],
+    scenario: Scenario | None,
+    loss_notes: tuple[str, ...],
+) -> Result:
+    space, watch = run.space, run.watch
     is_reached = space.locals.reached[: int(space.locals.size[0])] != 0
     verdicts, coverage = weigh_evidence(results, properties, run.monitor, is_reached)
     stopped = None if run.complete else watch.reason or "every requested property is decided"
@@ -178,7 +203,7 @@ def explore_on_spark(
         engine="spark",
         search="bfs",
         **model_result_fields(calls.loaded),
-        bounds=bounds,
+        bounds=space.bounds,
         complete=run.complete,
         stopped=stopped,
         properties=verdicts,
@@ -214,6 +239,7 @@ def result_notes(run: SparkSearch) -> tuple[str, ...]:
 def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | None:
     """Return the actions that lead to a fair cycle without delivery, and those of the cycle; None if there is none."""
     space, head = run.space, run.space.system.head
+    # `find_lasso` expects the states as the in-memory engine stores them: in two halves, chosen by a hash.
     halves = [run.new_store(run.states), run.new_store(run.states)]
     levels: list[list[int]] = [[], []]
     for level in range(len(run.sizes)):
@@ -229,7 +255,7 @@ def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | No
     found = find_lasso(run, halves, split=True)
     if found is None:
         return None
-    half, number = found.start & 1, found.start >> 1
+    number, half = divmod(found.start, 2)
     row = halves[half].row[number]
     hashes = fingerprint_states(row[None], space, run.fingerprints.locals, run.fingerprints.packets)
     high, low = hashes[0].view(np.int64).tolist()

@@ -12,6 +12,7 @@ so one level takes these stages:
 
 from __future__ import annotations
 
+import math
 import uuid
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -227,6 +228,7 @@ class SparkSearch(Search):
             share = TaskFiles(self._state_files([number]), self._state_files(earlier))
             reports = list(expansion.gather(0, expansion.scatter(share)))
         else:
+            # Assume that a state has as many successors as one of the level before.
             expected = self.sizes[number] * self._last_transitions // self.sizes[number - 1]
             with suspend_deadlines():
                 parts = self._choose_task_count(expected + (self.states if earlier else 0))
@@ -242,7 +244,8 @@ class SparkSearch(Search):
     def _choose_task_count(self, states: int) -> int:
         """Return how many tasks should share the states: a multiple of the cores, if each then has enough work."""
         cores = self.jobs.cores()
-        return max(1, min(states // MIN_STATES_PER_TASK, cores * -(-states // (cores * MAX_STATES_PER_TASK))))
+        rounds = math.ceil(states / (cores * MAX_STATES_PER_TASK))
+        return max(1, min(states // MIN_STATES_PER_TASK, cores * rounds))
 
     def _split_files(self, number: int, earlier: list[int]) -> list[TaskFiles]:
         files, others = self._state_files([number]), self._state_files(earlier)
@@ -331,21 +334,20 @@ def find_paths_to(
     Reads the levels one by one, backwards. Among several predecessors it takes the smallest fingerprint, so the run
     does not depend on the number of workers.
     """
-    current = {goal: goal[0] for goal in wanted}
+    current = {(fingerprint, level): fingerprint for fingerprint, level in wanted}  # how far back each path has come
     actions: dict[tuple[Fingerprint, int], list[int]] = {goal: [] for goal in wanted}
     for number in range(max((level for _, level in wanted), default=0), 0, -1):
-        goals = [goal for goal in sorted(wanted) if goal[1] >= number]
+        goals = [(fingerprint, level) for fingerprint, level in sorted(wanted) if level >= number]
         targets = np.array([current[goal] for goal in goals], np.int64).view(np.uint64)
         found = collect(number - 1, lambda level, targets=targets: worker.make_predecessor_task(level, targets))
         if found is None:
             raise EnvironmentProblem("interrupted while the counterexample was put together; run the command again")
-        rows = [found.column(name).to_numpy() for name in ("target", "high", "low", "action")]
-        lanes = (rows[1].view(np.uint64), rows[2].view(np.uint64))
-        order = np.lexsort((rows[3], lanes[1], lanes[0], rows[0]))
-        _, firsts = np.unique(rows[0][order], return_index=True)
+        target, high, low, action = (found.column(name).to_numpy() for name in ("target", "high", "low", "action"))
+        order = np.lexsort((action, low.view(np.uint64), high.view(np.uint64), target))
+        _, firsts = np.unique(target[order], return_index=True)
         if len(firsts) != len(goals):
             raise EnvironmentProblem("a state has no predecessor: the folder was changed or damaged")
         for goal, index in zip(goals, order[firsts].tolist(), strict=True):
-            current[goal] = int(rows[1][index]), int(rows[2][index])
-            actions[goal].insert(0, int(rows[3][index]))
+            current[goal] = int(high[index]), int(low[index])
+            actions[goal].insert(0, int(action[index]))
     return actions
