@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-RESULT_TYPES = {"precede.checker.api.results": "Checked", "precede.checker.core.result": "JobResult"}
+RESULT_TYPES = {"precede.checker.api.results": "Checked", "precede.checker.core.job_result": "JobResult"}
 """Looked up only in modules that are loaded, so that the plugin costs other projects' tests nothing."""
 
 
