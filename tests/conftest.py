@@ -39,7 +39,8 @@ SIZE_FIELDS = ("processes", "sends")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add --shard."""
+    """Add --shard and --validate-json."""
+    parser.addoption("--validate-json", action="store_true", help="validate every JSON document that a test builds")
     parser.addoption("--shard", metavar="K/N", help="run only the K-th of N parts of the selected tests")
 
 
@@ -80,6 +81,20 @@ def pytest_make_parametrize_id(val: object) -> str | None:
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> shared_spark.Scheduling:
     """Return the scheduler that puts all tests of the shared Spark session on one worker."""
     return shared_spark.Scheduling(config, log)
+
+
+@pytest.fixture(autouse=True)
+def validate_json(request: pytest.FixtureRequest) -> Iterator[None]:
+    """With --validate-json, fail a test in whose process a document was built that breaks its strict schema."""
+    if not request.config.getoption("--validate-json"):
+        yield
+        return
+    from tests.common.support.json_validation import record_schema_errors
+
+    with pytest.MonkeyPatch.context() as patches:
+        errors = record_schema_errors(patches)
+        yield
+    assert not errors, "\n".join(sorted(set(errors)))
 
 
 @pytest.fixture(scope="module")

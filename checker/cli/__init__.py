@@ -62,6 +62,7 @@ def _load_commands() -> dict[str, click.Command]:
     from .programs import node
     from .prove import prove
     from .query import query
+    from .schema import schema
     from .step import step
     from .study import study
     from .teach import teach
@@ -71,7 +72,7 @@ def _load_commands() -> dict[str, click.Command]:
 
     commands = (
         list_models, check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare, prove,
-        minimal, claims, readings, findings, audit, study, explore, query, warm_cache, *ALIASES.values(),
+        minimal, claims, readings, findings, audit, study, explore, query, schema, warm_cache, *ALIASES.values(),
     )  # fmt: skip
     for command in commands:
         improve_help(command, str(command.name))

@@ -148,6 +148,10 @@ EXAMPLES = {
         "study plots jang": "the figures of one study",
         "study plots jang sa": "of two",
     },
+    "schema": {
+        "schema": "the names of all formats",
+        "schema precede-result": "of what `check --json` writes",
+    },
     "warm-cache": {
         "warm-cache": "compile what the cache lacks",
         "warm-cache --quiet": "the same, in a build script",

@@ -21,6 +21,7 @@ COMMAND_GROUPS = {
         "trace": "Show, draw, replay, shrink or export a recorded run.",
         "step": "Choose the steps of a run yourself, in the browser.",
         "teach": "Write a ten-minute course on causal order, for the browser.",
+        "schema": "Print the JSON Schema of a result or a trace.",
     },
     "Prove": {
         "prove": "Prove an algorithm or a theorem for any number of processes.",

@@ -1,4 +1,4 @@
-"""Tests that every JSON document that precede writes has a declared format and exactly that format's fields."""
+"""Tests that every JSON document that precede writes has a declared format and meets its strict schema."""
 
 import json
 import shutil
@@ -11,6 +11,7 @@ from precede.checker.analyses import benchmark, growth
 from precede.checker.cli import cli, demo_steps, run
 from precede.checker.core.bounds import Bounds
 from precede.checker.support import formats
+from tests.common.support.json_validation import find_schema_errors
 
 ROOT = Path(__file__).parents[2]
 FORMATS = {name: found for name, found in vars(formats).items() if isinstance(found, formats.Format)}
@@ -19,29 +20,9 @@ SMALL = Bounds(processes=3, sends=2)
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 
 
-def assert_fields_declared(value, fields, prefix=""):
-    """Assert that objects have exactly the fields declared below `prefix`, if any are declared. A field whose
-    description says when it is "absent" may be missing."""
-    below = {path.removeprefix(prefix) for path in fields if path.startswith(prefix)}
-    names = {rest for rest in below if rest.isidentifier()}
-    if not names or value is None:
-        return
-    optional = {name for name in names if "absent" in fields[prefix + name]}
-    assert set(value) | optional == names, f"in {prefix or 'the whole'}"
-    for name, part in value.items():
-        path = prefix + name
-        assert_fields_declared(part, fields, f"{path}.")
-        for entry in part if isinstance(part, list) else ():
-            assert_fields_declared(entry, fields, f"{path}[].")
-        for entry in part.values() if isinstance(part, dict) else ():
-            assert_fields_declared(entry, fields, f"{path}.*.")
-
-
 def assert_format(document, expected):
-    assert list(document)[:2] == ["format", "version"]
-    assert (document.pop("format"), document.pop("version")) == (expected.name, expected.version)
-    optional = {"names": None, "program": None} if expected is formats.TRACE else {}
-    assert_fields_declared(optional | document, expected.fields)
+    assert list(document)[:2] == ["format", "version"] and document["format"] == expected.name
+    assert find_schema_errors(document) == []
 
 
 def run_for_json(capsys, *arguments):
@@ -72,7 +53,7 @@ def test_every_command_that_writes_json_is_among_these_tests():
         "STUDY", "STUDY_CLAIMS", "STUDY_COMPARISON",
         "SIMULATION", "THROUGHPUT", "VERDICTS", "SEEK", "SHRUNK", "THEOREM",
     }  # fmt: skip
-    assert len({found.name for found in FORMATS.values()}) == len(FORMATS)
+    assert len(formats.list_formats()) == len(FORMATS)
 
 
 def test_check_and_replay_write_their_formats(capsys, tmp_path):
@@ -155,7 +136,7 @@ def test_formats_are_named_in_one_file_only():
     """The exceptions are the cache file of `--keep`, which only the command that wrote it reads, and a log's own
     format."""
     named = {path.name for path in (ROOT / "checker").rglob("*.py") if '"format": ' in path.read_text()}
-    assert named == {"common.py", "result_cache.py", "read_stats.py", "log_audit.py"}  # the last two: a log's format
+    assert named == {"common.py", "result_cache.py", "read_stats.py"}
 
 
 def test_the_manual_names_every_field_of_results_and_traces():

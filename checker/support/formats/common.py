@@ -1,4 +1,4 @@
-"""The class `Format`, and groups of field descriptions that several JSON schemas share.
+"""The class `Format`, and groups of fields that several formats share.
 
 A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter. A *signal* is a control message.
 """
@@ -7,112 +7,167 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal, NotRequired
 
 from ..version import TOOL
+from .json_schema import DIALECT, Added, Schema, build_schema
+
+Fields = dict[str, tuple[Any, str]]
+"""The type and the description of fields, by path. `json_schema` explains the types."""
+
+CheckVerdict = Literal["holds", "violated", "incomplete", "not applicable"]
 
 TOOL_FIELD = 'the version that wrote it, such as "precede 0.2.0"'
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, init=False)
 class Format:
-    """One versioned JSON schema. `fields` describes each field by its path. Every format has the field `tool`."""
+    """One versioned JSON format. `fields` has the description of each field by its path, and `types` its type."""
 
     name: str
     version: int
     fields: Mapping[str, str]
+    types: Mapping[str, Any]
 
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "fields", {"tool": TOOL_FIELD, **self.fields})
+    def __init__(self, name: str, version: int, fields: Mapping[str, tuple[Any, str] | str]) -> None:
+        """Declare a format. A field with only a description takes any value. Every format has the field `tool`."""
+        declared: Fields = {"tool": (Added[str], TOOL_FIELD)}
+        declared |= {path: (Any, entry) if isinstance(entry, str) else entry for path, entry in fields.items()}
+        object.__setattr__(self, "name", name)
+        object.__setattr__(self, "version", version)
+        object.__setattr__(self, "fields", {path: description for path, (_, description) in declared.items()})
+        object.__setattr__(self, "types", {path: field_type for path, (field_type, _) in declared.items()})
 
     def document(self, **values: Any) -> dict[str, Any]:
         """Return a JSON object with these values, preceded by the format's name, its version and the tool's version."""
         return {"format": self.name, "version": self.version, "tool": TOOL, **values}
 
+    def list_all_fields(self) -> Fields:
+        """Return the fields of a whole document, with `format` and `version`."""
+        return {
+            "format": (Literal[self.name], "the name of the format"),
+            "version": (Literal[self.version], "the version of the format"),
+            **{path: (self.types[path], description) for path, description in self.fields.items()},
+        }
 
-BOUNDS_FIELDS = {
-    "bounds": "the bound that the runs stay within",
-    "bounds.processes": "the number of processes",
-    "bounds.sends": "sends in the whole run, at most",
-    "bounds.sends_per_process": "sends of each process, at most; null without such a limit",
-    "bounds.dests": "unicast, multicast, broadcast or groups",
-    "bounds.groups": "the members of each group; empty unless the destinations are groups",
-    "bounds.channel": "unordered, fifo, fifo-delivery, fifo-arrival or rendezvous; for replicas also causal",
-    "bounds.self_addressed": "forbidden, network or at-send",
-    "bounds.duplicates": "packets duplicated in the whole run, at most",
-    "bounds.losses": "packets lost, at most",
-    "bounds.crashes": "crashes of processes, at most",
-    "bounds.restarts": "restarts of crashed processes, at most",
-    "bounds.partial_sends": "true if a crash may cut a multicast short; absent if sends are atomic",
+    def json_schema(self, strict: bool = False) -> Schema:
+        """Return the JSON Schema that the documents of this version meet, whichever release wrote them.
+
+        It allows unknown fields, since a later release may add some. With `strict`, it allows exactly the fields that
+        this release writes.
+        """
+        return {"$schema": DIALECT, "title": self.name, **build_schema(self.list_all_fields(), strict)}
+
+
+def nest_fields(prefix: str, fields: Fields) -> Fields:
+    """Return the fields as those of the object at the path `prefix`."""
+    return {f"{prefix}.{path}": declaration for path, declaration in fields.items()}
+
+
+BOUNDS_FIELDS: Fields = {
+    "bounds": (dict, "the bound that the runs stay within"),
+    "bounds.processes": (int, "the number of processes"),
+    "bounds.sends": (int, "sends in the whole run, at most"),
+    "bounds.sends_per_process": (int | None, "sends of each process, at most; null without such a limit"),
+    "bounds.dests": (str, "unicast, multicast, broadcast or groups"),
+    "bounds.groups": (list[list[int]], "the members of each group; empty unless the destinations are groups"),
+    "bounds.channel": (str, "unordered, fifo, fifo-delivery, fifo-arrival or rendezvous; for replicas also causal"),
+    "bounds.self_addressed": (str, "forbidden, network or at-send"),
+    "bounds.duplicates": (int, "packets duplicated in the whole run, at most"),
+    "bounds.losses": (int, "packets lost, at most"),
+    "bounds.crashes": (int, "crashes of processes, at most"),
+    "bounds.restarts": (int, "restarts of crashed processes, at most"),
+    "bounds.partial_sends": (
+        NotRequired[bool],
+        "true if a crash may cut a multicast short; absent if sends are atomic",
+    ),
 }
 
-REPLICA_BOUNDS_FIELDS = {
-    "bounds.operations": "the kinds of operations, which `sends` counts; absent except for replicas",
-    "bounds.writers": "how many replicas make operations; absent except for replicas",
-    "bounds.reloads": "how often a replica is saved and loaded, at most; absent except for replicas",
+REPLICA_BOUNDS_FIELDS: Fields = {
+    "bounds.operations": (
+        NotRequired[list[str]],
+        "the kinds of operations, which `sends` counts; absent except for replicas",
+    ),
+    "bounds.writers": (NotRequired[int], "how many replicas make operations; absent except for replicas"),
+    "bounds.reloads": (
+        NotRequired[int],
+        "how often a replica is saved and loaded, at most; absent except for replicas",
+    ),
 }
 
-SENDING_FIELDS = {
-    "warnings": "the warnings under the verdict, a string for each",
-    "sending": "how far the algorithm lets processes send within the bound; null if the search ended early",
-    "sending.allowed": "the most sends that the bound permits in one run",
-    "sending.reached": "the most sends in any run; null if undecided",
-    "sending.blocked": "whether a sender can be blocked for ever, which violates SendProgress; null if undecided",
-    "sending.explanation": "which send is blocked, or null",
-    "sending.stopped": "what stopped the search for these figures, or null",
+SENDING_FIELDS: Fields = {
+    "warnings": (Added[list[str]], "the warnings under the verdict, a string for each"),
+    "sending": (
+        Added[dict | None],
+        "how far the algorithm lets processes send within the bound; null if the search ended early",
+    ),
+    "sending.allowed": (int, "the most sends that the bound permits in one run"),
+    "sending.reached": (int | None, "the most sends in any run; null if undecided"),
+    "sending.blocked": (
+        bool | None,
+        "whether a sender can be blocked for ever, which violates SendProgress; null if undecided",
+    ),
+    "sending.explanation": (str | None, "which send is blocked, or null"),
+    "sending.stopped": (str | None, "what stopped the search for these figures, or null"),
 }
 
-TLC_COMPARISON_FIELDS = {
-    "comparison": "the figures of both side by side, or null without TLC",
-    "comparison[].what": "the name of the figure: verdict, distinct states, ...",
-    "comparison[].ours": "that of precede",
-    "comparison[].tlc": "that of TLC",
-    "comparison[].equal": "whether they are equal; null where the two cannot be compared",
+TLC_COMPARISON_FIELDS: Fields = {
+    "comparison": (list | None, "the figures of both side by side, or null without TLC"),
+    "comparison[].what": (str, "the name of the figure: verdict, distinct states, ..."),
+    "comparison[].ours": (str | int | None, "that of precede"),
+    "comparison[].tlc": (str | int | None, "that of TLC"),
+    "comparison[].equal": (bool | None, "whether they are equal; null where the two cannot be compared"),
 }
 
 
-def size_fields(name: str, what: str) -> dict[str, str]:
+def size_fields(name: str, what: str) -> Fields:
     """Describe the fields for the size statistics of packets or signals."""
-    fields = {name: f"the {what} that were in transit", f"{name}.count": "how many are distinct"}
+    fields: Fields = {
+        name: (dict, f"the {what} that were in transit"),
+        f"{name}.count": (int, "how many are distinct"),
+    }
     for measure, unit in (("units", "in the paper's own unit"), ("bytes", "counted as by Jang et al.")):
-        fields[f"{name}.{measure}"] = f"their sizes {unit}; null where the model gives none, or there is nothing"
-        fields[f"{name}.{measure}.count"] = "the number measured"
-        fields[f"{name}.{measure}.smallest"] = "the smallest"
-        fields[f"{name}.{measure}.mean"] = "the mean"
-        fields[f"{name}.{measure}.largest"] = "the largest"
+        fields[f"{name}.{measure}"] = (
+            dict | None,
+            f"their sizes {unit}; null where the model gives none, or there is nothing",
+        )
+        fields[f"{name}.{measure}.count"] = (int, "the number measured")
+        fields[f"{name}.{measure}.smallest"] = (int, "the smallest")
+        fields[f"{name}.{measure}.mean"] = (float, "the mean")
+        fields[f"{name}.{measure}.largest"] = (int, "the largest")
     return fields
 
 
-def compared_model_fields(side: str) -> dict[str, str]:
+def compared_model_fields(side: str) -> Fields:
     """Describe the fields that identify one of two compared algorithms; `side` is "a" or "b"."""
     return {
-        side: f"algorithm {side.upper()}",
-        f"{side}.model": "the model as it was named",
-        f"{side}.readings": "the letter of every reading of the model",
-        f"{side}.settings": "the parameters that were set, one string each, such as K=5",
+        side: (dict, f"algorithm {side.upper()}"),
+        f"{side}.model": (str, "the model as it was named"),
+        f"{side}.readings": (dict[str, str], "the letter of every reading of the model"),
+        f"{side}.settings": (list[str], "the parameters that were set, one string each, such as K=5"),
     }
 
 
-def difference_fields(name: str) -> dict[str, str]:
+def difference_fields(name: str) -> Fields:
     """Describe the fields for the cases in which one of two algorithms has more than the other."""
-    fields = {}
+    fields: Fields = {}
     for side in ("a", "b"):
         more = f"{name}.more_{side}"
-        fields[more] = f"where {side.upper()} alone, or {side.upper()} more"
-        fields[f"{more}.cases"] = "how many distinct ones; null where they are not counted"
-        fields[f"{more}.explanation"] = "what differs at the end of a shortest run to one, or null"
-        fields[f"{more}.trace_length"] = "steps of that run, or null"
-        fields[f"{more}.steps"] = "that run, a text for each step, or null"
+        fields[more] = (dict, f"where {side.upper()} alone, or {side.upper()} more")
+        fields[f"{more}.cases"] = (int | None, "how many distinct ones; null where they are not counted")
+        fields[f"{more}.explanation"] = (str | None, "what differs at the end of a shortest run to one, or null")
+        fields[f"{more}.trace_length"] = (int | None, "steps of that run, or null")
+        fields[f"{more}.steps"] = (list[str] | None, "that run, a text for each step, or null")
     return fields
 
 
-def compared_quantity_fields(name: str, what: str, more: str) -> dict[str, str]:
+def compared_quantity_fields(name: str, what: str, more: str) -> Fields:
     """Describe the fields for one quantity that is compared over all copies or process states."""
     return {
-        name: f"{what}; null where one of the two does not say; more is {more}",
-        f"{name}.count": "how many were compared; null where they are not counted",
-        f"{name}.equal": "how many of them are equal in both; null if not counted",
-        f"{name}.mean_a": "the mean of A; null where it is not counted",
-        f"{name}.mean_b": "the mean of B; null where it is not counted",
+        name: (dict | None, f"{what}; null where one of the two does not say; more is {more}"),
+        f"{name}.count": (int | None, "how many were compared; null where they are not counted"),
+        f"{name}.equal": (int | None, "how many of them are equal in both; null if not counted"),
+        f"{name}.mean_a": (float | None, "the mean of A; null where it is not counted"),
+        f"{name}.mean_b": (float | None, "the mean of B; null where it is not counted"),
         **difference_fields(name),
     }

@@ -1,7 +1,7 @@
-"""Guards the compatibility of the JSON formats, using a snapshot of their names, versions and fields: schemas.json.
+"""Guards the compatibility of the JSON formats, using a snapshot of their names, versions and fields.
 
-Running this module with `python -m` updates the snapshot. It refuses to drop a field unless the format's version was
-raised, because readers of that version may rely on the field.
+The snapshot is tests/released/schemas.json in a checkout of the sources. Running this module with `python -m` updates
+it, but drops a field only if the format's version was raised, because readers of that version may rely on the field.
 """
 
 from __future__ import annotations
@@ -12,28 +12,29 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from .. import formats
 from ..errors import ConfigurationError
+from . import list_formats
 
-FILE = Path(__file__).with_name("schemas.json")
+FILE = Path(__file__).resolve().parents[3] / "tests" / "released" / "schemas.json"
 VERSION = 1
 """The version of the layout of schemas.json itself."""
 
 
 def current_schemas() -> dict[str, Any]:
     """Return the formats that the code defines now, by name."""
-    by_name = {f.name: f for f in vars(formats).values() if isinstance(f, formats.Format)}
     return {
         "schemas": VERSION,
         "formats": {
-            name: {"version": by_name[name].version, "fields": dict(sorted(by_name[name].fields.items()))}
-            for name in sorted(by_name)
+            name: {"version": declared.version, "fields": dict(sorted(declared.fields.items()))}
+            for name, declared in list_formats().items()
         },
     }
 
 
 def load_snapshot() -> dict[str, Any]:
-    """Read the formats from schemas.json."""
+    """Read the snapshot. An installed release has no such file; its own formats are the frozen ones."""
+    if not FILE.exists():
+        return current_schemas()
     return dict(json.loads(FILE.read_text(encoding="utf-8")))
 
 
@@ -56,7 +57,9 @@ def format_snapshot(schemas: Mapping[str, Any]) -> str:
 
 def update_snapshot() -> None:
     """Write the current formats to schemas.json. Raises ConfigurationError if a change is incompatible."""
-    changes = list(find_breaking_changes(load_snapshot(), current_schemas())) if FILE.exists() else []
+    if not FILE.parent.is_dir():
+        raise ConfigurationError("the snapshot is kept with the tests: run this in a checkout of precede's sources")
+    changes = list(find_breaking_changes(load_snapshot(), current_schemas()))
     if changes:
         raise ConfigurationError(f"raise the version of the format first: {'; '.join(changes)}")
     FILE.write_text(format_snapshot(current_schemas()), encoding="utf-8")

@@ -6,24 +6,32 @@ interpretation of an ambiguous step of a paper, selected by a letter.
 
 from __future__ import annotations
 
+from typing import Literal
+
 from .common import BOUNDS_FIELDS, Format
 
 SILENCE = Format(
     "precede-silence",
     1,
     {
-        "model": "the model as it was named",
-        "readings": "the letter of every reading of the model",
+        "model": (str, "the model as it was named"),
+        "readings": (dict[str, str], "the letter of every reading of the model"),
         **BOUNDS_FIELDS,
-        "verdict": "holds if every silence within the bound ends, even if it grows; else violated or incomplete",
-        "complete": "whether the whole bound was explored; if not, the rounds are lower bounds",
-        "stopped": "what stopped the search; null when it is complete",
-        "exit_code": "11 or 13 if a silence need never end, else 3 if the search was stopped, else 0",
-        "rounds": "the longest silence with at most 0, 1, ... further sends of the others; null means for ever",
-        "process": "the silent process in the run of `steps`; null if no process is ever silent",
-        "begins": "the number of steps before that process wants to send",
-        "steps": "a run with the longest silence, one string per step",
-        "states": "states visited; one that occurs in several rounds counts in each",
-        "seconds": "time of the search",
+        "verdict": (
+            Literal["holds", "violated", "incomplete"],
+            "holds if every silence within the bound ends, even if it grows; else violated or incomplete",
+        ),
+        "complete": (bool, "whether the whole bound was explored; if not, the rounds are lower bounds"),
+        "stopped": (str | None, "what stopped the search; null when it is complete"),
+        "exit_code": (int, "11 or 13 if a silence need never end, else 3 if the search was stopped, else 0"),
+        "rounds": (
+            list[int | None],
+            "the longest silence with at most 0, 1, ... further sends of the others; null means for ever",
+        ),
+        "process": (int | None, "the silent process in the run of `steps`; null if no process is ever silent"),
+        "begins": (int, "the number of steps before that process wants to send"),
+        "steps": (list[str], "a run with the longest silence, one string per step"),
+        "states": (int, "states visited; one that occurs in several rounds counts in each"),
+        "seconds": (float, "time of the search"),
     },
 )

@@ -1,4 +1,4 @@
-"""The JSON schemas of simulations. Each maps the path of a field to its description.
+"""The JSON schemas of simulations.
 
 A *study* repeats a paper's experiment, and is named by its authors; a *point* is one setting of it. A *copy* is a
 message to one destination. A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter.
@@ -6,17 +6,20 @@ message to one destination. A *reading* is an interpretation of an ambiguous ste
 
 from __future__ import annotations
 
+from typing import Literal
+
 from .common import Format
+from .json_schema import Added
 
 STUDY = Format(
     "precede-study",
     1,
     {
-        "study": "jang, prs, sa, gk or ks",
-        "scale": "1 is the size of the study of Jang et al.",
-        "seeds": "runs of each point",
-        "points": "points in all; the finished ones are in points/*.parquet",
-        "base_only": "whether only the paper's own parameters were run, without variations",
+        "study": (str, "jang, prs, sa, gk or ks"),
+        "scale": (float, "1 is the size of the study of Jang et al."),
+        "seeds": (int, "runs of each point"),
+        "points": (int, "points in all; the finished ones are in points/*.parquet"),
+        "base_only": (Added[bool], "whether only the paper's own parameters were run, without variations"),
     },
 )
 
@@ -24,23 +27,32 @@ STUDY_CLAIMS = Format(
     "precede-study-claims",
     1,
     {
-        "study": "jang, prs, sa, gk or ks",
-        "scale": "1 is the size of the study of Jang et al.",
-        "seeds": "runs of each point",
-        "missing": "points that are not finished",
-        "base_only": "whether only the paper's own parameters were run, without variations",
-        "limits": "the parts of the study that are smaller than scale and seeds say, and how large they are",
-        "claims": "the claims, checked on each group of points",
-        "claims[].group": '"base", the parameter that is varied, or a variant of PRS',
-        "claims[].claim": "its id",
-        "claims[].criterion": "how it is checked",
-        "claims[].verdict": "holds, fails, open (missed, but the criterion rests on a guess), undecided or no data",
-        "claims[].evaluated": "the finished simulations that were looked at; 0 with the verdict `no data`",
-        "claims[].figures": "the figures that decide it, with 95 % confidence intervals over the seeds",
-        "tables": "the answers to the questions of the study",
-        "tables[].title": "the question",
-        "tables[].rows": "lists of strings; the first names the columns",
-        "exit_code": "0 when all points are there, 3 otherwise",
+        "study": (str, "jang, prs, sa, gk or ks"),
+        "scale": (float, "1 is the size of the study of Jang et al."),
+        "seeds": (int, "runs of each point"),
+        "missing": (int, "points that are not finished"),
+        "base_only": (Added[bool], "whether only the paper's own parameters were run, without variations"),
+        "limits": (
+            Added[list[str]],
+            "the parts of the study that are smaller than scale and seeds say, and how large they are",
+        ),
+        "claims": (list, "the claims, checked on each group of points"),
+        "claims[].group": (str, '"base", the parameter that is varied, or a variant of PRS'),
+        "claims[].claim": (str, "its id"),
+        "claims[].criterion": (str, "how it is checked"),
+        "claims[].verdict": (
+            Literal["holds", "fails", "open", "undecided", "no data"],
+            "holds, fails, open (missed, but the criterion rests on a guess), undecided or no data",
+        ),
+        "claims[].evaluated": (
+            Added[int],
+            "the finished simulations that were looked at; 0 with the verdict `no data`",
+        ),
+        "claims[].figures": (str, "the figures that decide it, with 95 % confidence intervals over the seeds"),
+        "tables": (list, "the answers to the questions of the study"),
+        "tables[].title": (str, "the question"),
+        "tables[].rows": (list[list[str]], "lists of strings; the first names the columns"),
+        "exit_code": (int, "0 when all points are there, 3 otherwise"),
     },
 )
 
@@ -48,13 +60,22 @@ SIMULATION = Format(
     "precede-simulation",
     1,
     {
-        "model": "the model as it was named",
-        "readings": "the letter of every reading of the model",
-        "engine": "kernel (compiled) or model (Python)",
-        "program": "the command of `--program`, or null",
-        "seeds_with_violations": "the seeds of the runs in which a copy was delivered too early, twice or never",
-        "workload": "the parameters by name, times in seconds; see checker/simulation/tables.py",
-        "figures": "the figures by name, null where nothing was measured; see checker/simulation/tables.py",
+        "model": (str, "the model as it was named"),
+        "readings": (dict[str, str], "the letter of every reading of the model"),
+        "engine": (str, "kernel (compiled) or model (Python)"),
+        "program": (Added[str | None], "the command of `--program`, or null"),
+        "seeds_with_violations": (
+            Added[list[int]],
+            "the seeds of the runs in which a copy was delivered too early, twice or never",
+        ),
+        "workload": (
+            dict[str, str | float | None],
+            "the parameters by name, times in seconds; see checker/simulation/tables.py",
+        ),
+        "figures": (
+            dict[str, float | None],
+            "the figures by name, null where nothing was measured; see checker/simulation/tables.py",
+        ),
     },
 )
 
@@ -62,13 +83,13 @@ THROUGHPUT = Format(
     "precede-study-throughput",
     1,
     {
-        "measured": "one run for each algorithm, load and size",
-        "measured[].algorithm": "the compiled algorithm",
-        "measured[].load": "unicast or multicast",
-        "measured[].processes": "how many",
-        "measured[].deliveries": "copies delivered",
-        "measured[].seconds": "CPU time of the simulation",
-        "measured[].deliveries_per_second": "of CPU time",
+        "measured": (list, "one run for each algorithm, load and size"),
+        "measured[].algorithm": (str, "the compiled algorithm"),
+        "measured[].load": (str, "unicast or multicast"),
+        "measured[].processes": (int, "how many"),
+        "measured[].deliveries": (int, "copies delivered"),
+        "measured[].seconds": (float, "CPU time of the simulation"),
+        "measured[].deliveries_per_second": (float, "of CPU time"),
     },
 )
 
@@ -76,30 +97,45 @@ STUDY_COMPARISON = Format(
     "precede-study-comparison",
     1,
     {
-        "workload": "the parameters that all runs share, by name; times in seconds",
-        "runs": "the finished runs; a figure is null where it was not measured",
-        "runs[].model": "the model as it was named",
-        "runs[].engine": "kernel (compiled) or model (Python)",
-        "runs[].processes": "how many",
-        "runs[].delay": "the mean delay in seconds",
-        "runs[].seed": "from 1",
-        "runs[].warmup": "copies for each process before the measurement",
-        "runs[].measured": "measured copies for each process",
-        "runs[].bytes_estimated": "whether the model reports no size, so that it is estimated from the contents",
-        "runs[].bytes": "control bytes of all packets per copy, without --header",
-        "runs[].packets": "packets per copy, the copy included",
-        "runs[].latency": "mean seconds from the application's send to the delivery",
-        "runs[].latency_99": "the 99th percentile of these seconds",
-        "runs[].memory": "mean bytes of a process: the contents of its state, and the copies that wait there",
-        "runs[].processor_seconds": "processor time of the simulation per copy",
-        "runs[].growth": "second half of the measurement divided by the first: the larger ratio, of bytes or latency",
-        "runs[].copies": "copies in the whole run",
-        "runs[].cut_off": "whether the run was ended because the model sent too many packets",
-        "runs[].causal_order_violations": "copies delivered too early; null if not counted, as in a kernel",
-        "runs[].evaluated": "deliveries that could have been too early; null where the order was not checked",
-        "runs[].duplicates": "deliveries of a copy after its first; null in a kernel",
-        "runs[].never_delivered": "copies not delivered when the run ended; null in a kernel",
-        "missing": "runs that are not finished",
-        "exit_code": "12: delivered too early or twice; 11: never delivered; 3: incomplete; otherwise 0",
+        "workload": (dict[str, str | float | None], "the parameters that all runs share, by name; times in seconds"),
+        "runs": (list, "the finished runs; a figure is null where it was not measured"),
+        "runs[].model": (str, "the model as it was named"),
+        "runs[].engine": (str, "kernel (compiled) or model (Python)"),
+        "runs[].processes": (int, "how many"),
+        "runs[].delay": (float, "the mean delay in seconds"),
+        "runs[].seed": (int, "from 1"),
+        "runs[].warmup": (int, "copies for each process before the measurement"),
+        "runs[].measured": (int, "measured copies for each process"),
+        "runs[].bytes_estimated": (
+            bool,
+            "whether the model reports no size, so that it is estimated from the contents",
+        ),
+        "runs[].bytes": (float | None, "control bytes of all packets per copy, without --header"),
+        "runs[].packets": (float | None, "packets per copy, the copy included"),
+        "runs[].latency": (float | None, "mean seconds from the application's send to the delivery"),
+        "runs[].latency_99": (float | None, "the 99th percentile of these seconds"),
+        "runs[].memory": (
+            float | None,
+            "mean bytes of a process: the contents of its state, and the copies that wait there",
+        ),
+        "runs[].processor_seconds": (float | None, "processor time of the simulation per copy"),
+        "runs[].growth": (
+            float | None,
+            "second half of the measurement divided by the first: the larger ratio, of bytes or latency",
+        ),
+        "runs[].copies": (int, "copies in the whole run"),
+        "runs[].cut_off": (bool, "whether the run was ended because the model sent too many packets"),
+        "runs[].causal_order_violations": (
+            int | None,
+            "copies delivered too early; null if not counted, as in a kernel",
+        ),
+        "runs[].evaluated": (
+            Added[int | None],
+            "deliveries that could have been too early; null where the order was not checked",
+        ),
+        "runs[].duplicates": (int | None, "deliveries of a copy after its first; null in a kernel"),
+        "runs[].never_delivered": (int | None, "copies not delivered when the run ended; null in a kernel"),
+        "missing": (int, "runs that are not finished"),
+        "exit_code": (int, "12: delivered too early or twice; 11: never delivered; 3: incomplete; otherwise 0"),
     },
 )

@@ -1,0 +1,159 @@
+"""The formats of the results of `precede check`, `precede demo` and `precede list`.
+
+A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter. A *label* is the paper's number
+for a statement of the model. The engine *histories* explores process states with their causal pasts, not global states.
+"""
+
+from __future__ import annotations
+
+from .common import (
+    BOUNDS_FIELDS,
+    REPLICA_BOUNDS_FIELDS,
+    SENDING_FIELDS,
+    TLC_COMPARISON_FIELDS,
+    CheckVerdict,
+    Format,
+    nest_fields,
+)
+from .json_schema import Added
+
+RESULT = Format(
+    "precede-result",
+    1,
+    {
+        "engine": (str, "what was explored: states, histories, replicas, or spark (states, by `precede explore`)"),
+        "search": (str, "bfs, dfs or random; closure for the engine histories"),
+        "complete": (bool, "whether the whole bound was explored"),
+        "stopped": (str | None, "what stopped the search; null when it is complete"),
+        "completed": (
+            Added[dict | None],
+            "after a limit or Ctrl-C, the largest smaller bound that was explored in full; else null",
+        ),
+        "completed.sends": (int, "its sends; the other bounds are those of `bounds`"),
+        "completed.verdict": (CheckVerdict, "the verdict within it"),
+        "completed.properties": (dict, "by name"),
+        "completed.properties.*": (CheckVerdict, "the verdict on the property within it"),
+        "completed.warnings": (list[str], "the warnings on these verdicts, a string for each"),
+        "auto_stopped": (Added[str | None], "with `--sends auto`, why no larger bound was completed; else null"),
+        "model": (str, "the model as it was named"),
+        "program": (
+            Added[str | None],
+            'the command of `--program`, where the model is called "program" or "replica"; for the model '
+            '"replica-class" the class; else null',
+        ),
+        "readings": (dict[str, str], "the letter of every reading of the model"),
+        "settings": (Added[list[str]], "the parameters of the model that were set, one string each, such as K=5"),
+        "digest": (Added[str | None], "changes with the source of the model, its readings and its parameters"),
+        **BOUNDS_FIELDS,
+        **REPLICA_BOUNDS_FIELDS,
+        "channel": (str, "as in the bounds"),
+        "scenario": (str | None, "the name of the scenario, or null"),
+        "verdict": (CheckVerdict, "holds, violated or incomplete; a violation beats incomplete"),
+        "exit_code": (int, "the exit code of `precede check`"),
+        "shortest": (bool, "whether no run within the bound shows a violation in fewer steps than its counterexample"),
+        "properties": (dict, "by name"),
+        "properties.*.verdict": (CheckVerdict, "holds, violated, incomplete or not applicable"),
+        "properties.*.trace_length": (int | None, "steps of the counterexample, or null"),
+        "properties.*.counts": (
+            dict[str, int | None],
+            "how often each kind of case occurred; null unless all were counted",
+        ),
+        "properties.*.explanation": (str | None, "what is wrong at the end of the counterexample, or null"),
+        "properties.*.note": (str | None, "a remark, or null"),
+        "properties.*.evaluated": (
+            Added[int | None],
+            "instances on which it was evaluated, such as packets; null if not counted",
+        ),
+        "properties.*.skipped": (Added[int], "signals to which a property of packets could not be applied"),
+        "distinct_states": (int | None, "global states"),
+        "transitions": (int | None, "steps between them"),
+        "depth": (int | None, "steps to the farthest state"),
+        "local_states": (int | None, "distinct pairs of process state and causal past"),
+        "packets": (int | None, "distinct packets that were in transit"),
+        "judged": (
+            Added[dict | None],
+            "how many cases were checked; the counts are lower with light pasts; null if not counted",
+        ),
+        "judged.sends": (int, "distinct messages with the causal past of their senders"),
+        "judged.deliveries": (int, "distinct pairs of such a message and a process that delivers it"),
+        "judged.steps": (int, "distinct process states, each with its causal past, to which a step led"),
+        "order": (Added[str], "what the model orders: causal, or semantic (only messages that depend on each other)"),
+        "pairs": (int | None, "compatible pairs of a local state and a packet; null where states were explored"),
+        "pasts": (str | None, "how much the pasts of histories remember: light, settled or full; else null"),
+        "symmetry": (
+            Added[str | None],
+            "with symmetry reduction: verified (on every call) or assumed (tested on some); else null",
+        ),
+        "orbits": (int | None, "with symmetry, the number of states up to a renaming of processes; else null"),
+        "reduced": (
+            Added[bool],
+            "whether states, transitions and depth are those of a search with partial-order reduction",
+        ),
+        "omission_probability": (
+            float | None,
+            "with fingerprints, an upper bound on the chance of a missed state; else null",
+        ),
+        "seconds": (float, "time of the search"),
+        "peak_memory_bytes": (int, "peak memory of the whole process"),
+        "labels": (list | None, "the labelled statements of the model, or null when they were not counted"),
+        "labels[].label": (str, "the label"),
+        "labels[].fired": (int, "distinct calls that executed the statement, 0 where no run is found to do so"),
+        "labels[].changed": (
+            int | None,
+            "executions that changed the variable it rewrites; null where it rewrites none",
+        ),
+        "labels[].waited": (int | None, "calls in which it made a packet wait; null if it is no wait condition"),
+        "notes": (list[str], "remarks"),
+        "departures": (
+            Added[list[str]],
+            "a sentence for each selected reading that repairs or omits what the source prints",
+        ),
+        **SENDING_FIELDS,
+    },
+)
+
+DEMO = Format(
+    "precede-demo",
+    1,
+    {
+        "checked": (list, f"the {RESULT.name} of each explored algorithm"),
+        **nest_fields("checked[]", RESULT.list_all_fields()),
+        "broken": (dict, f"the {RESULT.name} of the broken reading"),
+        **nest_fields("broken", RESULT.list_all_fields()),
+        **TLC_COMPARISON_FIELDS,
+    },
+)
+
+LIST = Format(
+    "precede-list",
+    1,
+    {
+        "models": (list, "the models"),
+        "models[].name": (str, "its name on the command line"),
+        "models[].title": (str, "its title"),
+        "models[].source": (str, "the paper"),
+        "models[].status": (
+            str,
+            "how it is known: read in full, found or reconstructed; empty when the model does not say",
+        ),
+        "models[].assumes": (str, "what the algorithm assumes"),
+        "models[].load": (str, "the widest load it is for: unicast, multicast or broadcast"),
+        "models[].channel": (str, "the weakest channel it is made for"),
+        "models[].size": (str, "the size of its control information"),
+        "models[].checked": (list[str], "the properties that are checked unless others are named"),
+        "models[].default_sends": (Added[int], "the sends of `precede check` unless an option sets the bound"),
+        "models[].parameters": (dict, "by name, for --set"),
+        "models[].parameters.*.description": (str, "what it means"),
+        "models[].parameters.*.default": (
+            int | list[list[int]],
+            "its value unless it is set: an integer, or sets of processes as lists",
+        ),
+        "models[].claims": (dict, "the claims of its paper that --property can check, by id"),
+        "models[].claims.*": (str, "what is claimed"),
+        "models[].readings": (dict, "by id"),
+        "models[].readings.*.question": (str, "what the paper leaves open"),
+        "models[].readings.*.default": (str, "the letter of the default"),
+        "models[].readings.*.variants": (dict[str, str], "what each letter means"),
+        "properties": (list[str], "the names of the built-in properties"),
+    },
+)
