@@ -10,6 +10,7 @@ from pathlib import Path
 import click
 import pytest
 
+from precede import check
 from precede.checker.cli import cli, run
 
 CASES = Path(__file__).parent / "cases"
@@ -27,6 +28,9 @@ QUESTIONS = {
     f"check {SILENT} --search random --walks 5": "not proof",
     f"check {SILENT} --search directed --runs 5": NOTHING,
     f"check {SILENT} --sizes": "nothing was measured",
+    "check null --sends 1 --property CausalOrder": "one message cannot be out of order",
+    "check null --dests unicast --sends-per-process 1 --property CausalOrder": "the only unicast of a process",
+    "check null --dests unicast --property TotalOrder": "no two processes ever delivered the same two",
     "check rst --engine z3 --steps 2 --property CausalOrder": NOTHING,
     f"check --program '{sys.executable} vacuous/mute.py' --sends 2 --property CausalOrder": NOTHING,
     "check --replica vacuous/idle.py:Idle": NOTHING,
@@ -81,6 +85,11 @@ def test_a_job_that_checked_nothing_is_incomplete(command, capsys):
     assert QUESTIONS[command] in " ".join(capsys.readouterr().out.split())
     verdicts = set(find_verdicts(json.loads(Path("result.json").read_text())))
     assert not verdicts & {"holds", "proved", "causal", "synchronous"}
+
+
+def test_an_order_that_cannot_fail_says_so_beside_a_property_that_can():
+    result = check("null", sends=1, property=["CausalOrder", "Delivery"])
+    assert result.holds and "CausalOrder: holds because one message cannot be out of order" in result
 
 
 def test_ablate_refuses_a_model_of_which_nothing_holds(capsys):

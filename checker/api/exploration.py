@@ -44,6 +44,7 @@ class ExploreOptions(ProblemOptions, SparkOptions):
 def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> JobResult:
     """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
     problem = options.build_problem()
+    from precede.checker.core.vacuity import qualify_unbreakable_order
     from precede.checker.search.explicit import Limits
     from precede.checker.search.outcome import CheckOutcome
     from precede.checker.search.vacuity_checks import add_sending_report, downgrade_unfinished_scenario
@@ -72,6 +73,7 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
     )  # fmt: skip
     problem = replace(problem, limits=Limits(seconds=options.time_limit))
     result = add_sending_report(problem, downgrade_unfinished_scenario(problem, result, progress), progress)
+    result = qualify_unbreakable_order(result)
     return CheckOutcome(problem, replace(result, notes=(*result.notes, *problem.notes, *notes)))
 
 

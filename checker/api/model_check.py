@@ -53,6 +53,7 @@ from .results import Checked, save_trace
 
 if TYPE_CHECKING:
     from precede.checker.programs import Program
+    from precede.checker.search.outcome import CheckOutcome
     from .replica_check import ReplicaOptions
 
 Engine = Literal["auto", "histories", "states", "z3"]
@@ -373,6 +374,14 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
 
 
 def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
+    from precede.checker.core.vacuity import qualify_unbreakable_order
+
+    outcome = _search_within_bounds(options, problem, progress)
+    result = qualify_unbreakable_order(outcome.result)
+    return outcome if result == outcome.result else replace(outcome, result=result)
+
+
+def _search_within_bounds(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> CheckOutcome:
     from precede.checker.search.deepening import check_deepest_bound, check_with_smaller_bounds, show_progress
     from precede.checker.search.dispatch import build_series, check_problem, copy_program
     from precede.checker.search.estimate import Forecast

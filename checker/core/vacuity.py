@@ -18,6 +18,7 @@ from .result import EventCounts, PropertyResult, Result
 
 if TYPE_CHECKING:
     from precede.models import Model
+    from .bounds import Bounds
     from .properties import UserProperty
 
 REQUIRED_EVENTS = {
@@ -110,6 +111,35 @@ def downgrade_single_send(result: Result) -> Result:
         for p in result.properties
     )
     return replace(result, properties=properties)
+
+
+def qualify_unbreakable_order(result: Result) -> Result:
+    """Say so where the bound is too small for any algorithm to violate CausalOrder, as with one send.
+
+    If nothing else was checked, the result is incomplete. Otherwise the property holds, with the reason as its note.
+    """
+    evidence = _explain_missing_pair(result.bounds)
+    if evidence is None:
+        return result
+    is_alone = sum(each.verdict != Verdict.NOT_APPLICABLE for each in result.properties) == 1
+
+    def qualify(each: PropertyResult) -> PropertyResult:
+        if each.name != "CausalOrder" or each.verdict != Verdict.HOLDS:
+            return each
+        return apply_evidence(each, evidence) if is_alone else replace(each, note=f"holds because {evidence.reason}")
+
+    return replace(result, properties=tuple(map(qualify, result.properties)))
+
+
+def _explain_missing_pair(bounds: Bounds) -> Evidence | None:
+    """Explain why no message can overtake an earlier one within these bounds; None if one may."""
+    if bounds.sends == 1:
+        return Evidence(0, "one message cannot be out of order", "give --sends 2 or more")
+    is_unicast = bounds.dests == "unicast" or (bounds.processes == 2 and bounds.self_addressed == "forbidden")
+    if is_unicast and bounds.per_process == 1 and not bounds.restarts:
+        # Only its receiver learns of such a message, and only by delivering it.
+        return Evidence(0, "nothing can overtake the only unicast of a process", "raise --sends-per-process")
+    return None
 
 
 def explain_vacuity(counts: EventCounts, model: Model) -> str:
