@@ -261,6 +261,8 @@ def _default_settings(job: str, master: str, memory: int, scratch: Path) -> dict
     }
     if checks_every_call():  # a cluster's workers do not inherit the environment
         settings[f"spark.executorEnv.{FULL_CHECKS_VARIABLE}"] = "1"
+    if kernel_mode := os.environ.get("PRECEDE_KERNELS"):  # not so PRECEDE_CACHE_DIR, a path on this machine
+        settings["spark.executorEnv.PRECEDE_KERNELS"] = kernel_mode
     if master.startswith("local") or LOOPBACK_MASTER.fullmatch(master):
         settings |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
     if master.startswith("local"):
