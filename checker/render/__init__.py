@@ -7,9 +7,21 @@ As SVG: `layout` positions a trace, `marks` and `style` define the symbols, `svg
 assembles the picture.
 """
 
-from .chart import Arrow, Chart, Row, Wait
-from .renderer import draw_diagram
-from .text import draw_text
-from .trace_chart import chart_of
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from .chart import Arrow, Chart, Row, Wait
+    from .renderer import draw_diagram
+    from .text import draw_text
+    from .trace_chart import chart_of
 
 __all__ = ["Arrow", "Chart", "Row", "Wait", "chart_of", "draw_diagram", "draw_text"]
+
+
+def __getattr__(name: str) -> Any:
+    """Import the diagrams on first use. Every check imports `report`, and most draw nothing."""
+    if name not in __all__:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from . import chart, renderer, text, trace_chart
+
+    return next(getattr(module, name) for module in (chart, renderer, text, trace_chart) if hasattr(module, name))
