@@ -66,7 +66,8 @@ class SmallScope:
         names = {name for formula in formulas for name in (*formula.symbols, *formula.free)}
         missing = sorted({gate for name in names for gate in self._one_hot[name]} - self._asserted)
         self._asserted.update(missing)
-        self._lines += [f"(assert (and true {' '.join(f'r{gate}' for gate in missing)}))"] * bool(missing)
+        if missing:
+            self._lines.append(f"(assert (and true {' '.join(f'r{gate}' for gate in missing)}))")
         self._solver.add(self._parser.from_string("\n".join(self._lines)))
         self._lines = []
         try:
@@ -174,7 +175,10 @@ class SmallScope:
             instances = (self._encode(body, values | choice).get(True, FALSE_LITERAL) for choice in choices)
             return _boolean_cases(self._or_gate(instances))
         options = [([a[x] for a, x in zip(args, at, strict=True)], self._encode_at(term, at)) for at in product(*args)]
-        return options[0][1] if len(options) == 1 else self._merge_cases(term.sort, options)
+        if len(options) == 1:
+            ((_, cases),) = options
+            return cases
+        return self._merge_cases(term.sort, options)
 
     def _encode_at(self, term: Term, at: tuple[int, ...]) -> Cases:
         """Encode the term's outermost operator at the concrete arguments `at`, expanding quantifiers over the scope."""

@@ -55,7 +55,8 @@ def _sum_axioms(term: Term) -> Iterator[Term]:
     yield forall(total.args, implies(forall(bound, le(ZERO, item)), bounds_items))
     if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:
         # The sum counts the processes that satisfy a test.
-        q, test = terms.fresh(terms.PROCESS), item.args[0] if item.args[1] is ONE else terms.not_(item.args[0])
+        condition, if_true, _ = item.args
+        q, test = terms.fresh(terms.PROCESS), condition if if_true is ONE else terms.not_(condition)
         two = terms.exists([*bound, q], and_(test, terms.substitute(test, {bound[0]: q}), terms.not_(eq(q, *bound))))
         yield forall(total.args, and_(le(total, PROCESS_COUNT), eq(terms.lt(ONE, total), two)))
 
@@ -108,7 +109,7 @@ class Script:
         return self._names[key]
 
     def _define_binder(self, name: str, op: str, binder: terms.Binder) -> str:
-        params, bound = (" ".join(f"({v.data} {v.sort})" for v in part) for part in binder[:2])
+        params, bound = (" ".join(f"({v.data} {v.sort})" for v in part) for part in (binder.params, binder.bound))
         body = self.render(binder.body, (*binder.params, *binder.bound))
         if op == "exists":
             return f"(define-fun {name} ({params}) Bool (exists ({bound}) {body}))"

@@ -45,6 +45,12 @@ class Symbol(NamedTuple):
         """The variables that stand for the arguments in a definition of this function."""
         return tuple(variable(f"axis{i}", sort) for i, sort in enumerate(self.takes))
 
+    @property
+    def role(self) -> str:
+        """What the function stands for. A name is the role, then optionally `#` and a serial number, and then the path
+        to a field: the role of "state.V" is "state", and that of "recursion result#3.0" is "recursion result"."""
+        return self.name.partition(".")[0].partition("#")[0]
+
 
 class Binder(NamedTuple):
     """The scope of a quantifier. `body` mentions only `bound` and `params`, which the term's arguments fill.
@@ -100,7 +106,11 @@ def split_offset(term: Term) -> tuple[Term, int]:
     """Split an integer term into a base term and a constant offset."""
     if term.op == "const":
         return ZERO, term.data
-    return (term.args[0], term.args[1].data) if term.op == "+" and term.args[1].op == "const" else (term, 0)
+    if term.op == "+":
+        base, addend = term.args
+        if addend.op == "const":
+            return base, addend.data
+    return term, 0
 
 
 def plus(term: Term, by: int) -> Term:
@@ -111,10 +121,17 @@ def plus(term: Term, by: int) -> Term:
     return _intern("+", INT, (base, constant(offset + by))) if offset + by else base
 
 
-def as_process(term: Term) -> tuple[Term, int] | None:
-    """Return (p, c) if the term is the number of process p plus the constant c, and else None."""
+class ProcessNumber(NamedTuple):
+    """The integer `RANK(process) + offset`."""
+
+    process: Term
+    offset: int
+
+
+def as_process(term: Term) -> ProcessNumber | None:
+    """Take a term apart if it is the number of a process plus a constant; else return None."""
     base, offset = split_offset(term)
-    return (base.args[0], offset) if base.data == RANK else None
+    return ProcessNumber(base.args[0], offset) if base.data == RANK else None
 
 
 def process_of(number: Term) -> Term:
@@ -213,8 +230,8 @@ def ite(test: Term, a: Term, b: Term) -> Term:
         return or_(test, b) if a.data else and_(not_(test), b)
     if a.sort == BOOL and b.op == "const":
         return or_(not_(test), a) if b.data else and_(test, a)
-    if (p := as_process(a)) and (q := as_process(b)) and p[1] == q[1]:
-        return plus(RANK(ite(test, p[0], q[0])), p[1])
+    if (p := as_process(a)) and (q := as_process(b)) and p.offset == q.offset:
+        return plus(RANK(ite(test, p.process, q.process)), p.offset)
     return _intern("ite", a.sort, (test, a, b))
 
 
@@ -240,7 +257,7 @@ def make_binder(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
 
 def exists(bound: Sequence[Term], body: Term) -> Term:
     """Return the existential quantification of the body, simplified."""
-    body = solve(bound, body)[1]
+    _, body = solve(bound, body)  # a variable that an equation determines needs no quantifier
     bound = [v for v in bound if v in body.free]
     if not bound:
         return body
@@ -345,7 +362,11 @@ def find_applications(term: Term, symbols: Iterable[Symbol]) -> Iterator[Term]:
         t = todo.pop()
         if t not in seen and not t.symbols.isdisjoint(targets):
             seen.add(t)
-            todo.extend([open_binder(t)[1]] if isinstance(t.data, Binder) else t.args)
+            if isinstance(t.data, Binder):
+                _, body = open_binder(t)
+                todo.append(body)
+            else:
+                todo.extend(t.args)
             if t.op == "apply" and t.data in targets:
                 yield t
 
@@ -364,12 +385,16 @@ def message_group(sender: Term, number: Term) -> Term:
 
 def group(p: Term, test: Term) -> Term:
     """Return the group of all p that satisfy the test."""
-    if test.data == MEMBER and test.args[1] is p and p not in test.args[0].free:
-        return test.args[0]
+    if test.data == MEMBER:
+        whole, member = test.args
+        if member is p and p not in whole.free:
+            return whole
+    # "p is a destination or the sender of a message" becomes one term, however the model writes it.
     for dest, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
-        if dest.data == DEST and dest.args[2] is p and is_sender in (eq(p, dest.args[0]), eq(dest.args[0], p)):
-            found = message_group(*dest.args[:2])  # one term, however the model writes it
-            if p not in found.free:
+        if dest.data == DEST:
+            sender, number, destination = dest.args
+            is_of_message = destination is p and is_sender in (eq(p, sender), eq(sender, p))
+            if is_of_message and p not in (found := message_group(sender, number)).free:
                 return found
     return make_binder("group", GROUP, [p], test)
 

@@ -107,7 +107,7 @@ class InterpretationBatch:
         at = np.searchsorted(keys[:-1], queries)
         if symbol.sort == PROCESS and args:  # a missing process defaults to the argument, as in `shapes.to_cells`
             return np.where((keys[at] == queries) & (values[at] > 0), values[at], args[0])
-        return values[at] * (keys[at] == queries)
+        return np.where(keys[at] == queries, values[at], values.dtype.type(0))  # a missing value is 0 or False
 
     def _exists(self, binder: smt.Binder, interpretation: Any, args: list[Any]) -> Any:
         """Evaluate an existential quantifier in each row, searching once for each distinct tuple of arguments."""

@@ -37,6 +37,8 @@ PROCESS_CONSTANTS = (RANK(ME), smt.plus(RANK(ME), -1), smt.PROCESS_COUNT)
 """The numbers that a state may store without ever changing them."""
 STATE, CONTROL = "state", "control"
 METHODS = ("start", "send", "receive")
+MAX_WIDENINGS = 10
+"""How often the methods are translated to infer the shapes. Each round can find one more level of nesting."""
 
 
 @dataclass
@@ -112,9 +114,10 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
     state: Any = None
     control: Any = None
     sharing = Sharing()
-    for _ in range(10):  # a set that is empty at first shows its shape only after some steps
+    methods = (*METHODS, "internal") if overrides(model, "internal") else METHODS
+    for _ in range(MAX_WIDENINGS):  # a set that is empty at first shows its shape only after some steps
         before, actions, errors = (state, control, sharing), [], []
-        for name in (*METHODS, *["internal"] * overrides(model, "internal")):
+        for name in methods:
             action, interpreter = Action(name, source_location(getattr(model, name))), Interpreter()
             interpreter.location = action.location
             try:
@@ -208,7 +211,9 @@ def _execute_method(
         action.state = interpreter.call(method, [RANK(ME), smt.PROCESS_COUNT], {})
         return
     argument = symbolic_message(ME, NUMBER) if action.name == "send" else symbolic_packet(control, ME)
-    arguments = [shapes.arbitrary_value(state, STATE), *[argument] * (action.name != "internal")]
+    arguments = [shapes.arbitrary_value(state, STATE)]
+    if action.name != "internal":
+        arguments.append(argument)
     result = interpreter.call(method, track_inputs(interpreter, arguments, sharing), {})
     if action.name == "internal" and result in (None, SymTuple(tuple, ()), SymTuple(list, ())):
         action.guard, action.state = smt.FALSE, shapes.arbitrary_value(state, STATE)
@@ -227,7 +232,7 @@ def _execute_method(
             interpreter.require(smt.not_(has_effect), "internal transmits and delivers nothing")
         else:
             interpreter.require(smt.not_(sym.to_bool(packets)), "receive transmits nothing")
-            delivers_own = sym.equal(delivered, sym.tuple_of(argument.items[2]))
+            delivers_own = sym.equal(delivered, sym.tuple_of(sym.field_of(argument, "message")))
             interpreter.require(delivers_own, "receive delivers the message of the packet")
 
 
@@ -253,7 +258,8 @@ def _extract_single_step(interpreter: Interpreter, result: Value, semantic: bool
 
 def _select_by_dependency(steps: Branch) -> Branch:
     """Select the alternative that depends on event DEPENDS_ON."""
-    solution, test = smt.solve(steps.bound, smt.and_(smt.eq(sym.to_int(steps.item.items[3]), DEPENDS_ON), steps.test))
+    depends_on = sym.to_int(sym.field_of(steps.item, "depends_on"))
+    solution, test = smt.solve(steps.bound, smt.and_(smt.eq(depends_on, DEPENDS_ON), steps.test))
     if len(solution) < len(steps.bound):
         what = "depends_on does not tell the alternatives apart"
         raise Unsupported(what, "write Step(..., depends_on=p) for p in ...")
@@ -270,7 +276,8 @@ def _extract_control(interpreter: Interpreter, packets: Value, message: SymTuple
         if are_confusable(sym.tuple_of(sender, to, copy), sym.tuple_of(RANK(ME), RANK(TO), message)):
             what = "a packet has a process or a message of another type"
             raise Unsupported(what, "pass the Message on as it was given")
-        is_copy = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(message.items[2], to), sym.equal(copy, message))
+        dests = sym.field_of(message, "dests")
+        is_copy = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(dests, to), sym.equal(copy, message))
         interpreter.require(smt.implies(test, is_copy), text)
         solution, is_for_to = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
         if len(solution) < len(bound):

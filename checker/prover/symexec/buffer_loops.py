@@ -143,7 +143,8 @@ class StepwiseInterpreter(MethodInterpreter):
                     if shape == protocol.state:
                         translator.require_storable_start(path)
             self.obligations += path.obligations
-            next_loop = handlers[-1][0] if path.loop_location else None
+            latest_handler, _ = handlers[-1]
+            next_loop = latest_handler if path.loop_location else None
             for move in path.moves:
                 handler.moves.append(replace(move, guard=smt.and_(path.guard, move.guard), next_loop=next_loop))
         return handlers
@@ -435,10 +436,10 @@ def _has_same_contents(field: Value, value: Value) -> bool:
     are_collections = isinstance(field, SymCollection) and isinstance(value, SymCollection)
     if are_collections and len(field.branches) != len(value.branches):
         return False
-    both, shape = (field, recast(value, field)), shapes.infer_shape(field)
-    if shapes.infer_shape(both[1]) != shape:
+    value, shape = recast(value, field), shapes.infer_shape(field)
+    if shapes.infer_shape(value) != shape:
         return False
-    first, second = (shapes.to_cells(shape, one, VARIABLE_PREFIX, lambda *_: None) for one in both)
+    first, second = (shapes.to_cells(shape, one, VARIABLE_PREFIX, lambda *_: None) for one in (field, value))
     return all(is_valid(smt.implies(a.present, smt.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
 
 

@@ -187,8 +187,14 @@ def _check_named_tuple(kind: Any) -> None:
         raise Unsupported(f"{kind.__name__} is no plain named tuple", _PLAIN)
     for index, name in enumerate(kind._fields):
         member: Any = inspect.getattr_static(kind, name, None)
-        if type(member) is not type(vars(_TUPLE)["field"]) or member.__reduce__()[1][0] != index:
+        if type(member) is not type(vars(_TUPLE)["field"]) or _index_of_getter(member) != index:
             raise Unsupported(f"{kind.__name__} hides its field {name}", _PLAIN)
+
+
+def _index_of_getter(member: Any) -> int:
+    """Return the position that a field of a named tuple reads. Only its pickled form shows it."""
+    _, (index, _docstring) = member.__reduce__()
+    return int(index)
 
 
 def is_plain_enum(kind: Any) -> bool:

@@ -51,7 +51,7 @@ class Decoder:
     def decode_symbolically(self, before: Value, packet: sym.SymTuple) -> Value:
         """Compute the new value from a symbolic old value and a symbolic copy."""
         sender, to, message, control = packet.items
-        names = {SENDER: smt.process_of(sender), ME: smt.process_of(to), NUMBER: message.items[1]}
+        names = {SENDER: smt.process_of(sender), ME: smt.process_of(to), NUMBER: sym.field_of(message, "number")}
         given = (self.shape, sym.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
         definitions = {
             c.symbol: c.value for s, x, path in given for c in shapes.to_cells(s, x, path, _ignore_obligation)
@@ -144,30 +144,39 @@ class DecodingModel(Model):
         return self._wrap_steps(state, self.inner.internal(state.state))
 
 
+class _Replacement(NamedTuple):
+    """If the expression `node` of `receive` has the value `decoded`, the value `rebuilt` on the copy stands for it."""
+
+    node: ast.expr
+    decoded: Value
+    rebuilt: Value
+
+
 class _DecodingInterpreter(MethodInterpreter):
     """Reads the decoded value from the copy where `receive` would compute it. Python still computes it, so each
     comparison of the formulas with Python tests that the two are equal."""
 
-    _replaced: tuple[ast.expr, Value, Value] | None = None
+    _replaced: _Replacement | None = None
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         if function is _as_steps:
             args = [self.unwrap(args[0])]
             return sym.tuple_of(*args) if sym.is_a(args[0], Step) else args[0]
         if function is DecodingModel.decode:
-            return args[0].decoder.decode_symbolically(*args[1:3])
+            model, before, packet, *_ = args
+            return model.decoder.decode_symbolically(before, packet)
         if function is DecodingModel.receive:
             model, state, packet = args
             *head, control = packet.items
             before, (sent, rebuilt) = state.items[0].items[model.index].at(SENDER), control.items
             decoded = model.decoder.decode_symbolically(before, sym.tuple_of(*head, sent))
-            self._replaced = (model.decoder.node, decoded, rebuilt)
+            self._replaced = _Replacement(model.decoder.node, decoded, rebuilt)
         return super().call(function, args, keywords)
 
     def evaluate(self, node: ast.expr) -> Value:
         found = super().evaluate(node)
-        if self._replaced and node is self._replaced[0] and is_valid(sym.equal(found, self._replaced[1])):
-            return self._replaced[2]
+        if self._replaced and node is self._replaced.node and is_valid(sym.equal(found, self._replaced.decoded)):
+            return self._replaced.rebuilt
         return found
 
 

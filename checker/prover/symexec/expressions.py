@@ -184,36 +184,62 @@ class Expressions(Mutation):
             return so_far
 
     def _evaluate(self, node: ast.expr) -> Value:
+        """Evaluate an expression by the method for its kind."""
         match node:
             case ast.Constant(constant):
                 return to_symbolic(constant)
             case ast.Name(name):
                 return self.look_up_name(name)
-            case ast.Attribute(ast.Call(ast.Name("super"), [], []), name) if self.look_up_name("super") is super:
-                return self._super_attribute(name)
-            case ast.Attribute(owner, name) if name in MUTATING_METHODS:
-                target = self.unwrap(self.evaluate_target(owner))
-                is_write_only = isinstance(target, sym.Unreadable) and name in APPENDING_METHODS
-                return BoundMethod(name, target) if is_write_only else self.attribute(target, name)
-            case ast.Attribute(owner, name):
-                return self.attribute(self.unwrap(self.evaluate(owner)), name)
+            case ast.Attribute():
+                return self._evaluate_attribute(node)
+            case ast.Subscript():
+                return self._evaluate_subscript(node)
             case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
                 elements = list(map(self._evaluate_element, parts))
                 row = self.concatenate(list if isinstance(node, ast.List) else tuple, elements)
                 return self.to_set(row, set) if isinstance(node, ast.Set) else row
             case ast.Dict(keys, values) if not assigned_names([node]):
                 return self._evaluate_dict(keys, values)
-            case ast.Subscript(owner, ast.Slice(lower, upper, None)):
-                container = self.unwrap(self.evaluate(owner))
+            case ast.BinOp() | ast.UnaryOp() | ast.BoolOp() | ast.Compare() | ast.IfExp():
+                return self._evaluate_operator(node)
+            case ast.GeneratorExp() | ast.ListComp() | ast.SetComp() | ast.DictComp():
+                return self._evaluate_comprehension(node)
+            case ast.JoinedStr(parts) if not any(getattr(part, "format_spec", None) for part in parts):
+                return self.format_values([self.evaluate(x.value) for x in parts if isinstance(x, ast.FormattedValue)])
+            case ast.NamedExpr(target, source) if self.scope.test_path is self.path:
+                self.assign(target, found := self.evaluate(source))
+                return found
+            case ast.Lambda():
+                return self.make_closure(node)
+            case ast.Call(keywords=keywords) if all(keyword.arg for keyword in keywords):  # no `**options`
+                return self._evaluate_call(node)
+        raise _not_understood(node)
+
+    def _evaluate_attribute(self, node: ast.Attribute) -> Value:
+        name = node.attr
+        match node.value:
+            case ast.Call(ast.Name("super"), [], []) if self.look_up_name("super") is super:
+                return self._super_attribute(name)
+        if name not in MUTATING_METHODS:
+            return self.attribute(self.unwrap(self.evaluate(node.value)), name)
+        target = self.unwrap(self.evaluate_target(node.value))
+        is_write_only = isinstance(target, sym.Unreadable) and name in APPENDING_METHODS
+        return BoundMethod(name, target) if is_write_only else self.attribute(target, name)
+
+    def _evaluate_subscript(self, node: ast.Subscript) -> Value:
+        container = self.unwrap(self.evaluate(node.value))
+        match node.slice:
+            case ast.Slice(lower, upper, None):
                 start, stop = (sym.to_int(self.evaluate(end)) if end else None for end in (lower, upper))
                 return self.get_slice(self.resolve(container), start, stop)
-            case ast.Subscript(owner, index):
-                container = self.unwrap(self.evaluate(owner))
-                if any(container is kind for kind in (frozenset, set, tuple, list, dict, deque)):
-                    self._check_annotation(index)
-                    return container[Any]
-                key = self.evaluate(index)
-                return self.subscript(self.resolve(container), key)
+        if any(container is kind for kind in (frozenset, set, tuple, list, dict, deque)):  # a type, as in set[int]()
+            self._check_annotation(node.slice)
+            return container[Any]
+        key = self.evaluate(node.slice)
+        return self.subscript(self.resolve(container), key)
+
+    def _evaluate_operator(self, node: ast.expr) -> Value:
+        match node:
             case ast.BinOp(left, op, right):
                 return self.binary(type(op), *self._evaluate_all(left, right))
             case ast.UnaryOp(ast.Not(), operand):
@@ -222,37 +248,34 @@ class Expressions(Mutation):
                 return self.binary(ast.Sub, smt.ZERO, self.evaluate(operand))
             case ast.BoolOp(junction, parts):
                 return self._short_circuit(junction, parts)
-            case ast.Compare(left, ops, others) if not assigned_names(others[1:]):
-                sides = self._evaluate_all(left, others[0])
-                with self.read_only("in a chain of comparisons"):
-                    sides += map(self.evaluate, others[1:])
+            case ast.Compare(left, ops, [right, *further]) if not assigned_names(further):
+                sides = self._evaluate_all(left, right)
+                with self.read_only("in a chain of comparisons"):  # Python may not get to these operands
+                    sides += map(self.evaluate, further)
                 return smt.and_(*map(self._compare_operands, map(type, ops), sides, sides[1:]))
             case ast.IfExp(test, yes, no):
                 holds = self.evaluate_test(test)
                 return self._conditional(holds, lambda: self.evaluate(yes), lambda: self.evaluate(no))
-            case ast.GeneratorExp(element, loops):
-                return self.make_iterator(self._comprehension(loops, lambda: self.evaluate(element)))
-            case ast.ListComp(element, loops):
-                return self.iterate(self._comprehension(loops, lambda: self.evaluate(element)), list)
-            case ast.SetComp(element, loops):
-                return self.to_set(self._comprehension(loops, lambda: self.evaluate(element)), set)
-            case ast.DictComp(left, right, loops):
-                pairs = self._comprehension(loops, lambda: sym.tuple_of(self.evaluate(left), self.evaluate(right)))
-                return self.to_dict(pairs)
-            case ast.JoinedStr(parts) if not any(getattr(part, "format_spec", None) for part in parts):
-                return self.format_values([self.evaluate(x.value) for x in parts if isinstance(x, ast.FormattedValue)])
-            case ast.NamedExpr(target, source) if self.scope.test_path is self.path:
-                self.assign(target, found := self.evaluate(source))
-                return found
-            case ast.Lambda():
-                return self.make_closure(node)
-            case ast.Call(function, args, keywords) if all(k.arg for k in keywords):
-                callee, arguments = self.evaluate(function), self.evaluate_arguments(args)
-                named = {str(k.arg): self.evaluate(k.value) for k in keywords}
-                return self.call(
-                    callee, list(map(self.resolve, arguments)), {k: self.resolve(x) for k, x in named.items()}
-                )
-        raise Unsupported(f"the expression `{ast.unparse(node)[:60]}` is not understood")
+        raise _not_understood(node)
+
+    def _evaluate_comprehension(self, node: ast.GeneratorExp | ast.ListComp | ast.SetComp | ast.DictComp) -> Value:
+        def element() -> Value:
+            if isinstance(node, ast.DictComp):
+                return sym.tuple_of(self.evaluate(node.key), self.evaluate(node.value))
+            return self.evaluate(node.elt)
+
+        items = self._comprehension(node.generators, element)
+        if isinstance(node, ast.GeneratorExp):
+            return self.make_iterator(items)
+        if isinstance(node, ast.ListComp):
+            return self.iterate(items, list)
+        return self.to_set(items, set) if isinstance(node, ast.SetComp) else self.to_dict(items)
+
+    def _evaluate_call(self, node: ast.Call) -> Value:
+        function, args = self.evaluate(node.func), self.evaluate_arguments(node.args)
+        keywords = {str(keyword.arg): self.evaluate(keyword.value) for keyword in node.keywords}
+        # A later argument may have changed the object of an earlier one, so all are read again.
+        return self.call(function, list(map(self.resolve, args)), {k: self.resolve(x) for k, x in keywords.items()})
 
     def _evaluate_dict(self, keys: Sequence[ast.expr | None], values: Sequence[ast.expr]) -> Value:
         """Evaluate `{key: value, **other}`. If all keys are fixed strings, the result is a record."""
@@ -449,6 +472,10 @@ class Expressions(Mutation):
                 if name in vars(base):
                     return self._bind_member(vars(base)[name], instance, kind)
         raise Unsupported(f"super().{name} is not found", "use super() directly in a method")
+
+
+def _not_understood(node: ast.expr) -> Unsupported:
+    return Unsupported(f"the expression `{ast.unparse(node)[:60]}` is not understood")
 
 
 def _counts_at_most(a: Any, b: Any) -> bool:

@@ -3,12 +3,7 @@
 A loop of known length is unrolled. Any other is executed once, for an arbitrary item, and `LoopSummary` derives the
 effect of all iterations from that one. Z3 confirms that their order is irrelevant.
 
-These kinds of loops are supported:
-- Each iteration has its own indexes, as in `V[k] = max(V[k], T[k])`: no other iteration reads or writes them.
-- Iterations share indexes, and the one with the greatest number wins: `top[k] = max(top.get(k, 0), t)`.
-- Iterations only switch a Boolean in one direction, as in `if late: ready = False`.
-- Iterations add to a number, as in `if late: count += 1`.
-- Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
+An *accumulator* is a collection that the loop only adds to; other changed variables are *loop-carried*.
 A *cell* is one SMT function of a variable's value (see `shapes`); a `Branch` is a comprehension over loop variables.
 """
 
@@ -19,16 +14,17 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from itertools import count
-from typing import cast
+from typing import NamedTuple, cast
 
 from ..smt import terms as smt
 from ..smt.solver import is_valid
-from ..smt.terms import Symbol, Term
+from ..smt.terms import Term
 from . import scopes, shapes
 from . import values as sym
 from .heap import CONSTANT, COPY_ADVICE, LOST, Sharing, Variables, Write, as_constant, find_sites
 from .item_order import flatten
 from .library import APPENDING_METHODS, MUTATING_METHODS
+from .loop_summary import ORDER_ADVICE, LoopSummary
 from .mutation import RENEWED, SET_ITEM
 from .operators import empty
 from .preconditions import components
@@ -37,10 +33,10 @@ from .shapes import Cell
 from .statements import FALLS_THROUGH, Flow, Statements, guard_exits
 from .values import Branch, SymCollection, Unsupported, Value
 
-ORDER_ADVICE = "let each iteration read and change only its own items, or use a comprehension with max, any or all"
 CHANGES_SOURCE, SOURCE_ADVICE = "the loop changes what it iterates over", "iterate over list(...) of it"
 SEVERAL_COLLECTIONS = "the loop goes through several collections in a row", "write one loop for each, or make a set"
 MAX_ROUNDS = 12
+"""How often a loop body is executed to find all that it changes. Each round finds one more level of nesting."""
 _serial = count()
 
 
@@ -65,6 +61,44 @@ class _LoopEffects:
     shapes: dict[str, shapes.Shape | None] = field(default_factory=dict)
     """The shape of each loop-carried variable or slot; None if it has none, and so cannot be read."""
     sharing: Sharing = field(default_factory=Sharing)
+
+    def copy(self) -> _LoopEffects:
+        """Return what is known now, to compare with it after another execution of the body."""
+        return _LoopEffects({slot: set(how) for slot, how in self.written.items()}, dict(self.shapes), self.sharing)
+
+
+@dataclass
+class _Loop:
+    """A loop of unknown length that is being summarised, with the interpreter's state before it."""
+
+    node: ast.For
+    items: SymCollection
+    source: _Source
+    only_appends: bool
+    prefix: str  # begins the names of the functions that stand for its variables
+    variables: Variables
+    write_only: set[str]
+    first_obligation: int
+    first_site: int  # objects with this serial number or a higher one are created in the loop
+    first_write: int
+    effects: _LoopEffects = field(default_factory=_LoopEffects)
+
+
+class _Round(NamedTuple):
+    """One execution of a loop body, for an arbitrary item and arbitrary values of the loop-carried variables."""
+
+    iteration: Branch
+    appended: Variables  # the accumulators, with their values before the loop
+    carried: Variables  # the same for the loop-carried variables and slots
+    start: Variables  # the arbitrary values with which the latter begin the iteration
+    after: Variables  # the values of both at its end; an accumulator has just the added items
+    unreadable: Variables  # an error for each changed variable or slot, for the case that it cannot be summarised
+    own_sites: range  # the serial numbers of the objects in `start`
+    sharing: Sharing
+    changes_source: bool
+    falls_through: Term
+    breaks: Term
+    returns: list[Exit]
 
 
 class Interpreter(Statements):
@@ -99,7 +133,7 @@ class Interpreter(Statements):
                 reached = smt.and_(reached, falls_through)
         if self._disturbs(node, source, {one.slot for one in self.heap.writes[start:]}):
             raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
-        return self._join_jumps((reached, exits), ast.Break)
+        return self._join_jumps(Flow(reached, exits), ast.Break)
 
     def _execute_search(self, node: ast.For, queue: SymCollection, test: ast.expr, body: list[ast.stmt]) -> Flow:
         """Execute a loop that runs `body`, which returns, for the first item of a queue that passes the test."""
@@ -155,19 +189,19 @@ class Interpreter(Statements):
         def rest(all_items: Value) -> SymCollection:
             if not sym.is_padded(all_items):
                 raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
-            return sym.unpad(all_items)[1]
+            return sym.unpad(all_items).rest
 
         source.select, start = rest, len(self.heap.writes)
-        reached, exits = self._execute_iteration(node, items.branches[0].item)
+        reached, exits = self._execute_iteration(node, sym.unpad(items).first)
         if reached is smt.FALSE:
-            return reached, exits
+            return Flow(reached, exits)
         with self.assuming(reached), self.in_statement():
             is_stale = self._disturbs(node, source, {one.slot for one in self.heap.writes[start:]})
             others = self.resolve(rest(items))
             if is_stale and not is_valid(smt.implies(self.path, sym.equal(others, self._evaluate_again(source)))):
                 raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
             ends, more = self._summarise_loop(node, others, source)
-        return smt.and_(reached, ends), exits + guard_exits(reached, more)
+        return Flow(smt.and_(reached, ends), exits + guard_exits(reached, more))
 
     def order_error(self, name: str, advice: str = ORDER_ADVICE) -> Unsupported:
         """Return the error for reading a variable whose value depends on the order of the current loop."""
@@ -202,11 +236,11 @@ class Interpreter(Statements):
 
     def _join_jumps(self, flow: Flow, kind: type[ast.stmt]) -> Flow:
         """Merge the paths that reach the end of a block with those that leave it by `continue`, or by `break`."""
-        ends = [(one.test, one.variables) for one in flow[1] if one.kind is kind]
-        if flow[0] is not smt.FALSE:
-            ends.append((flow[0], self.scope.variables))
+        ends = [(one.test, one.variables) for one in flow.exits if one.kind is kind]
+        if flow.falls_through is not smt.FALSE:
+            ends.append((flow.falls_through, self.scope.variables))
         self.merge_branches(ends)
-        return smt.or_(*(test for test, _ in ends)), [one for one in flow[1] if one.kind is not kind]
+        return Flow(smt.or_(*(test for test, _ in ends)), [one for one in flow.exits if one.kind is not kind])
 
     def _classify(self, node: ast.For, effects: _LoopEffects) -> tuple[Variables, Variables]:
         """Return the accumulators and the loop-carried variables and slots, with their values before the loop. A slot
@@ -222,89 +256,128 @@ class Interpreter(Statements):
         known = Sharing(effects.sharing.ancestors).widen(renewed, smt.FALSE)
         inside = {n for n in first if n in self.heap.sites and known.covers(self.heap.sites[n])}
         effects.sharing = effects.sharing.widen({n: x for n, x in renewed.items() if n not in inside}, self.path)
-        return {n: x for n, x in appended.items() if n not in inside}, {
-            n: x for n, x in carried.items() if n not in inside
-        }
+        appended, carried = ({n: x for n, x in some.items() if n not in inside} for some in (appended, carried))
+        return appended, carried
 
     def _summarise_loop(self, node: ast.For, items: SymCollection, source: _Source, only_appends: bool = False) -> Flow:
         """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables. Accumulators
         are only added to; the other changed variables and slots are loop-carried, and start with arbitrary values."""
         if not items.branches:
             return FALLS_THROUGH
-        scope, heap, prefix, effects = self.scope, self.heap, f"loop{next(_serial)} ", _LoopEffects()
-        before, checkpoint, write_only = dict(scope.variables), len(self.obligations), set(heap.write_only)
-        first_site, first_write = heap.count, len(heap.writes)
+        heap = self.heap
+        loop = _Loop(
+            node, items, source, only_appends, prefix=f"loop{next(_serial)} ", variables=dict(self.scope.variables),
+            write_only=set(heap.write_only), first_obligation=len(self.obligations), first_site=heap.count,
+            first_write=len(heap.writes),
+        )  # fmt: skip
         for _ in range(MAX_ROUNDS):
-            del self.obligations[checkpoint:]
-            scope.variables, heap.write_only = dict(before), set(write_only)
-            appended, carried = self._classify(node, effects)
-            known = _LoopEffects({n: set(x) for n, x in effects.written.items()}, dict(effects.shapes), effects.sharing)
-            start = {
-                n: shapes.arbitrary_value(cast(shapes.Shape, known.shapes[n]), prefix + n, self._own_indexes(n))
-                for n in carried
-            }
-            unreadable = {n: self.order_error(n) for n in (*self.rebound_names(node), *effects.written)}
-            scope.variables |= unreadable
-            for name, value in start.items():
-                self.renew(name, value, effects.sharing)
-            for name, value in appended.items():
-                scope.variables[name] = empty(value.kind) if name in heap.sites else as_constant(empty(value.kind))
-            heap.write_only |= appended.keys() & heap.sites.keys()
-            own_sites = range(first_site, heap.count)
-            if is_live := self._disturbs(node, source, set(effects.written)):
-                items = self._evaluate_again(source)
-            if not isinstance(items, SymCollection) or (only_appends and (carried or is_live)):
-                raise Unsupported(*((CHANGES_SOURCE, SOURCE_ADVICE) if is_live else SEVERAL_COLLECTIONS))
-            iteration, body_writes = _one_branch(items), len(heap.writes)
-            with self.assuming(iteration.test, iteration.bound):
-                flow = self._execute_iteration(node, iteration.item)
-                breaks = smt.or_(*(one.test for one in flow[1] if one.kind is ast.Break))
-                falls_through, returns = self._join_jumps(flow, ast.Break)
-            for write in heap.written_since(body_writes, first_site):
-                effects.written.setdefault(write.slot, set()).update({write.how} - {RENEWED})
-            after = {n: self.resolve(scope.variables.get(n, unreadable[n])) for n in (*carried, *appended)}
-            effects.shapes |= {n: _widen_shape(effects.shapes[n], after[n]) for n in carried}
-            sharing = effects.sharing.widen({n: after[n] for n in carried}, smt.and_(self.path, iteration.test))
-            effects.sharing = sharing.before(first_site)
-            if effects == known:
-                break
-        else:
-            raise Unsupported("a value grows deeper in each iteration of the loop", shapes.STORABLE_ADVICE)
-        heap.write_only, at_end = write_only, scope.variables
-        if (breaks is not smt.FALSE and appended) or (returns and (breaks is not smt.FALSE or YIELDED in appended)):
+            last_round, is_stable = self._execute_round(loop)
+            if is_stable:
+                heap.write_only = loop.write_only
+                return self._apply_summary(loop, last_round)
+        raise Unsupported("a value grows deeper in each iteration of the loop", shapes.STORABLE_ADVICE)
+
+    def _execute_round(self, loop: _Loop) -> tuple[_Round, bool]:
+        """Execute the body afresh, with the effects known so far. Also return whether it has shown no new effect."""
+        scope, heap, effects = self.scope, self.heap, loop.effects
+        del self.obligations[loop.first_obligation :]
+        scope.variables, heap.write_only = dict(loop.variables), set(loop.write_only)
+        appended, carried = self._classify(loop.node, effects)
+        known = effects.copy()
+        start, unreadable = self._enter_iteration(loop, appended, carried)
+        own_sites = range(loop.first_site, heap.count)
+        if changes_source := self._disturbs(loop.node, loop.source, set(effects.written)):
+            loop.items = self._evaluate_again(loop.source)
+        if not isinstance(loop.items, SymCollection) or (loop.only_appends and (carried or changes_source)):
+            raise Unsupported(*((CHANGES_SOURCE, SOURCE_ADVICE) if changes_source else SEVERAL_COLLECTIONS))
+
+        iteration, first_write = _one_branch(loop.items), len(heap.writes)
+        with self.assuming(iteration.test, iteration.bound):
+            flow = self._execute_iteration(loop.node, iteration.item)
+            breaks = smt.or_(*(one.test for one in flow.exits if one.kind is ast.Break))
+            falls_through, returns = self._join_jumps(flow, ast.Break)
+
+        for write in heap.written_since(first_write, loop.first_site):
+            effects.written.setdefault(write.slot, set()).update({write.how} - {RENEWED})
+        after = {n: self.resolve(scope.variables.get(n, unreadable[n])) for n in (*carried, *appended)}
+        effects.shapes |= {n: _widen_shape(effects.shapes[n], after[n]) for n in carried}
+        sharing = effects.sharing.widen({n: after[n] for n in carried}, smt.and_(self.path, iteration.test))
+        effects.sharing = sharing.before(loop.first_site)
+        found = _Round(
+            iteration, appended, carried, start, after, unreadable, own_sites, sharing, changes_source, falls_through,
+            breaks, returns,
+        )  # fmt: skip
+        return found, effects == known
+
+    def _enter_iteration(self, loop: _Loop, appended: Variables, carried: Variables) -> tuple[Variables, Variables]:
+        """Give the variables their values at the start of an arbitrary iteration; return `start` and `unreadable`."""
+        scope, heap, effects = self.scope, self.heap, loop.effects
+        start = {
+            n: shapes.arbitrary_value(cast(shapes.Shape, effects.shapes[n]), loop.prefix + n, self._own_indexes(n))
+            for n in carried
+        }
+        unreadable = {n: self.order_error(n) for n in (*self.rebound_names(loop.node), *effects.written)}
+        scope.variables |= unreadable
+        for name, value in start.items():
+            self.renew(name, value, effects.sharing)
+        for name, value in appended.items():
+            scope.variables[name] = empty(value.kind) if name in heap.sites else as_constant(empty(value.kind))
+        heap.write_only |= appended.keys() & heap.sites.keys()
+        return start, unreadable
+
+    def _apply_summary(self, loop: _Loop, body: _Round) -> Flow:
+        """Give the variables their values after all iterations, given the last execution of the body."""
+        scope, at_end = self.scope, self.scope.variables
+        has_break = body.breaks is not smt.FALSE
+        if (has_break and body.appended) or (body.returns and (has_break or YIELDED in body.appended)):
             raise Unsupported("the result depends on where the loop stops", ORDER_ADVICE)
-        after |= {n: self.read(n) for n in appended}
-        for site in find_sites(*(after[n] for n in appended)):
-            if site.serial in own_sites or (site.serial >= first_site and sharing.covers(site)):
+        added = {name: self.read(name) for name in body.appended}
+        for site in find_sites(*added.values()):
+            if site.serial in body.own_sites or (site.serial >= loop.first_site and body.sharing.covers(site)):
                 raise Unsupported("the loop both keeps and collects one object", COPY_ADVICE)
-        with self.assuming(smt.and_(iteration.test, falls_through)):
-            last = {n: self._to_cells(n, after[n], effects, prefix) for n in carried}
-        first = [cell for n, value in carried.items() for cell in self._to_cells(n, value, effects, prefix)]
-        summary = LoopSummary(iteration, first, last, breaks)
-        if is_live and not _keeps_items(items, summary, [effects.written.get(n, set()) for n in source.watched]):
-            raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
-        body_obligations = self.obligations[checkpoint:]
-        self.obligations[checkpoint:] = [o._replace(formula=summary.in_iteration(o.formula)) for o in body_obligations]
+        summary = self._build_summary(loop, body)
         # This also checks that no iteration changes the item of another.
-        test, _ = sym.map_terms(sym.tuple_of(iteration.test, iteration.item), summary.in_iteration).items
-        scope.variables = before | unreadable
-        exits = [self._summarise_returns(returns, test, summary, first_site)] if returns else []
-        for name in filter(summary.summarised.__contains__, carried):
-            self.renew(name, sym.map_terms(start[name], summary.at_end), sharing)
-        for name, old in appended.items():
-            if not sym.is_a(after[name], old.kind):
+        test, _ = sym.map_terms(sym.tuple_of(body.iteration.test, body.iteration.item), summary.in_iteration).items
+
+        scope.variables = loop.variables | body.unreadable
+        exits = [self._summarise_returns(body.returns, test, summary, loop.first_site)] if body.returns else []
+        for name in body.carried:
+            if name in summary.summarised:
+                self.renew(name, sym.map_terms(body.start[name], summary.at_end), body.sharing)
+        for name, old in body.appended.items():
+            if not sym.is_a(added[name], old.kind):
                 raise Unsupported(f"the loop changes the type of {name}", "keep it as it is at first")
-            for slot in (slot for site in find_sites(after[name]) for slot in site.initial if slot not in before):
-                scope.variables[slot] = sym.map_terms(at_end[slot], summary.in_iteration)
-            added = Branch(iteration.bound, test, sym.map_terms(after[name], summary.in_iteration), iteration.ahead)
-            more = flatten(replace(items, branches=(added,)))
-            is_set = old.kind in sym.SETS
-            value = (
-                self.binary(ast.BitOr, old, self.to_set(more)) if is_set else self.concatenate(old.kind, (old, more))
-            )
-            self.renew(name, self._deque(value) if old.kind is deque else value, sharing)
-        heap.writes[first_write:] = [Write(n, self.path, how) for n, x in effects.written.items() for how in x or [""]]
-        return smt.not_(smt.or_(*(one.test for one in exits))), exits
+            for slot in (slot for site in find_sites(added[name]) for slot in site.initial):
+                if slot not in loop.variables:  # an object that an iteration has created and collected
+                    scope.variables[slot] = sym.map_terms(at_end[slot], summary.in_iteration)
+            each = body.iteration._replace(test=test, item=sym.map_terms(added[name], summary.in_iteration))
+            self.renew(name, self._add_items(old, flatten(replace(loop.items, branches=(each,)))), body.sharing)
+        writes = (Write(slot, self.path, how) for slot, ways in loop.effects.written.items() for how in ways or [""])
+        self.heap.writes[loop.first_write :] = writes
+        return Flow(smt.not_(smt.or_(*(one.test for one in exits))), exits)
+
+    def _build_summary(self, loop: _Loop, body: _Round) -> LoopSummary:
+        """Summarise the loop-carried variables, and restate the obligations of the body for every iteration."""
+        effects, prefix = loop.effects, loop.prefix
+        with self.assuming(smt.and_(body.iteration.test, body.falls_through)):
+            last = {n: self._to_cells(n, body.after[n], effects, prefix) for n in body.carried}
+        first = [cell for n, value in body.carried.items() for cell in self._to_cells(n, value, effects, prefix)]
+        summary = LoopSummary(body.iteration, first, last, body.breaks)
+        changing_methods = [effects.written.get(slot, set()) for slot in loop.source.watched]
+        if body.changes_source and not _keeps_items(loop.items, summary, changing_methods):
+            raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
+        of_body = slice(loop.first_obligation, None)
+        self.obligations[of_body] = [
+            o._replace(formula=summary.in_iteration(o.formula)) for o in self.obligations[of_body]
+        ]
+        return summary
+
+    def _add_items(self, accumulator: Value, items: Value) -> Value:
+        """Return a set, a tuple, a list or a deque with more items."""
+        if accumulator.kind in sym.SETS:
+            return self.binary(ast.BitOr, accumulator, self.to_set(items))
+        longer = self.concatenate(accumulator.kind, (accumulator, items))
+        return self._deque(longer) if accumulator.kind is deque else longer
 
     def _to_cells(self, name: str, value: Value, effects: _LoopEffects, prefix: str) -> list[Cell]:
         """Define the functions of a loop-carried variable or slot. The indexes of a slot are their first arguments."""
@@ -385,137 +458,13 @@ def mutated_names(*code: ast.AST) -> list[str]:
 
 def _only_grows(name: str, loop: ast.For, scope: scopes.Scope) -> bool:
     """Return whether the loop adds to this collection and never reads it."""
-    additions = 0
+    additions = 0  # the mentions of the name that only add to it
     for node in scopes.walk_scope(loop.body):
         match node:
-            case ast.AugAssign(ast.Name(target), ast.Add() | ast.BitOr()):
-                additions += target == name
-            case ast.Expr(ast.Call(ast.Attribute(ast.Name(target), "append" | "extend" | "add" | "update"))):
-                additions += target == name
+            case ast.AugAssign(ast.Name(target), ast.Add() | ast.BitOr()) if target == name:
+                additions += 1
+            case ast.Expr(ast.Call(ast.Attribute(ast.Name(target), method))) if target == name:
+                additions += 1 if method in APPENDING_METHODS else 0
             case ast.Assign([ast.Name(target)], ast.BinOp(ast.Name(left), ast.Add() | ast.BitOr())):
-                additions += 2 * (target == left == name)
+                additions += 2 if target == left == name else 0
     return additions == scopes.mentioned_names(loop).count(name) and name not in scope.captured
-
-
-class LoopSummary:
-    """Derives the effect of all iterations from one. `first` has the cells before the loop, `last` each variable's
-    cells after one iteration, and `stops` is the condition of `break`. The `_summarise_*` methods try the kinds of
-    loops that the module lists; `summarised` names the variables for which one of them fits."""
-
-    def __init__(self, iteration: Branch, first: list[Cell], last: dict[str, list[Cell]], stops: Term) -> None:
-        self.iteration, self.stops = iteration, stops
-        self.first = {cell.symbol: cell.value for cell in first}
-        cells = [cell for own in last.values() for cell in own]
-        self.changing = {cell.symbol: cell for cell in cells if not self._is_unchanged(cell, smt.TRUE)}
-        self.keys = {symbol: self._find_write_key(cell) for symbol, cell in self.changing.items()}
-        self.final = dict(self.first)
-        self.summarised = set()
-        for name, own in last.items():
-            written = [cell for cell in own if cell.symbol in self.changing]
-            results = {
-                cell.symbol: self._summarise_keyed_write(cell, written)
-                or self._summarise_flag(cell)
-                or self._summarise_sum(cell)
-                or self._summarise_grouping(cell, own)
-                for cell in written
-            }
-            if all(results.values()):
-                self.summarised.add(name)
-                self.final |= {symbol: smt.expand(term, self.first) for symbol, term in results.items() if term}
-
-    def at_end(self, term: Term) -> Term:
-        """Return the value of a term over the cells after the loop."""
-        return smt.expand(term, self.final)
-
-    def in_iteration(self, term: Term) -> Term:
-        """Return a term's value at the start of any iteration. Raises Unsupported if earlier ones may affect it."""
-        if not self._reads_own_indexes(term, self.iteration.bound):
-            raise Unsupported("an iteration of this loop reads what another one changes", ORDER_ADVICE)
-        return smt.expand(term, self.first)
-
-    def _is_unchanged(self, cell: Cell, case: Term) -> bool:
-        same = smt.eq(cell.value, cell.symbol(*cell.symbol.axes))
-        return is_valid(smt.implies(smt.and_(self.iteration.test, cell.present, case), same))
-
-    def _find_write_key(self, cell: Cell) -> dict[Term, int]:
-        """Return the loop variables that say where an iteration writes, with their axes: {k: 1} for `M[me][k] = x`."""
-        key: dict[Term, int] = {}
-        for x in self.iteration.bound:
-            for i, axis in enumerate(cell.symbol.axes):
-                is_unused = x not in key and i not in key.values() and axis.sort == x.sort
-                if is_unused and self._is_unchanged(cell, smt.not_(smt.eq(axis, x))):
-                    key[x] = i
-        return key
-
-    def _reads_own_indexes(self, term: Term, key: tuple[Term, ...]) -> bool:
-        """Return whether the term reads only indexes that no iteration with another key writes."""
-        reads = smt.find_applications(term, self.changing)
-        return all(x in (axes := self.keys[read.data]) and read.args[axes[x]] is x for read in reads for x in key)
-
-    def _summarise_keyed_write(self, cell: Cell, group: list[Cell]) -> Term | None:
-        """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None."""
-        axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
-        value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
-        if self.stops is not smt.FALSE or not self._reads_own_indexes(value, tuple(key)):
-            return None
-        if extra := [x for x in self.iteration.bound if x not in key]:
-            if len(extra) > 1 or extra[0].sort != smt.INT or not self._greatest_wins(extra[0], cell.symbol, group):
-                return None
-            value, test = smt.substitute(value, {extra[0]: smt.greatest(extra[0], test)}), smt.exists(extra, test)
-        return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
-
-    def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
-        """Return whether two iterations with one key, in either order, equal the one with the greater number alone."""
-        smaller = {number: smt.fresh(smt.INT)}
-        by_greater = {cell.symbol: cell.value for cell in group}
-        by_smaller = {s: smt.substitute(value, smaller) for s, value in by_greater.items()}
-        others = self.changing.keys() - by_greater.keys()
-        if any(self.keys[s].keys() != self.keys[symbol].keys() or by_greater[s].symbols & others for s in by_greater):
-            return False
-        test = self.iteration.test
-        both = smt.and_(test, smt.substitute(test, smaller), smt.lt(smaller[number], number))
-        same = (
-            smt.implies(cell.present, smt.eq(smt.expand(second[cell.symbol], earlier), cell.value))
-            for cell in group
-            for earlier, second in ((by_smaller, by_greater), (by_greater, by_smaller))
-        )
-        return is_valid(smt.implies(both, smt.and_(*same)))
-
-    def _summarise_flag(self, cell: Cell) -> Term | None:
-        """Return the final value of a Boolean that iterations switch in one direction only; else None."""
-        symbol, (bound, test, *_) = cell.symbol, self.iteration
-        old = symbol(*symbol.axes)
-        reads_others = set(smt.find_applications(cell.value, self.changing)) - {old}
-        if symbol.sort != smt.BOOL or cell.present is not smt.TRUE or reads_others:
-            return None
-        for target in (smt.TRUE, smt.FALSE):
-            value = smt.expand(cell.value, {symbol: smt.not_(target)})
-            switches = value if target is smt.TRUE else smt.not_(value)
-            exact = smt.and_(smt.eq(cell.value, smt.ite(switches, target, old)), smt.implies(self.stops, switches))
-            if is_valid(smt.implies(test, exact)):
-                return smt.ite(smt.exists(bound, smt.and_(test, switches)), target, old)
-        return None
-
-    def _summarise_sum(self, cell: Cell) -> Term | None:
-        """Return the final value of a number to which each iteration adds an independent amount; else None."""
-        symbol, (bound, test, *_) = cell.symbol, self.iteration
-        if symbol.sort != smt.INT or cell.present is not smt.TRUE or self.stops is not smt.FALSE:
-            return None
-        old, increment = symbol(*symbol.axes), smt.expand(cell.value, {symbol: smt.ZERO})
-        adds = smt.implies(test, smt.eq(cell.value, smt.arithmetic("+", old, increment)))
-        if not increment.symbols.isdisjoint(self.changing) or not is_valid(adds):
-            return None
-        return smt.arithmetic("+", old, smt.sum_(bound, smt.ite(test, increment, smt.ZERO)))
-
-    def _summarise_grouping(self, cell: Cell, variable_cells: list[Cell]) -> Term | None:
-        """Return the final membership predicate of a set or dict that iterations only add to; else None."""
-        symbol, (bound, test, *_) = cell.symbol, self.iteration
-        if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
-            return None
-        levels = [c.symbol for c in variable_cells if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
-        old, new = smt.and_(*(level(*level.axes) for level in levels)), smt.and_(cell.present, cell.value)
-        adds = smt.expand(new, dict.fromkeys(levels, smt.FALSE))
-        only_adds = smt.implies(test, smt.eq(new, smt.or_(old, adds)))
-        if not adds.symbols.isdisjoint(self.changing) or not is_valid(only_adds):
-            return None
-        return smt.or_(old, smt.exists(bound, smt.and_(test, adds)))

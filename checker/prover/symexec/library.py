@@ -88,7 +88,7 @@ class Aggregates(Operators):
         if not isinstance(value, SymCollection):
             return smt.constant(len(list(sym.branches(value))))
         if value.vector or value.padded:
-            return smt.plus(smt.PROCESS_COUNT, value.padded)
+            return smt.plus(smt.PROCESS_COUNT, 1) if value.padded else smt.PROCESS_COUNT
         size = self._sum(self.map_items(self.iterate(value), lambda _: smt.ONE))
         if size.op != "const":
             self._collection_by_size[size] = value
@@ -171,12 +171,12 @@ class Aggregates(Operators):
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
         """Return the item with the least (min) or the greatest (max) key, comparing tuples lexicographically."""
         keyed = self.map_items(items, lambda x: sym.tuple_of(_require_comparable(self._key_of(x, key)), x))
-        self.require(sortable_condition(self.map_items(keyed, lambda pair: pair.items[0])), COMPARABLE)
-        if len({_nesting(b.item.items[0]) for b in sym.branches(keyed)}) > 1:
+        self.require(sortable_condition(self.map_items(keyed, sym.key_of)), COMPARABLE)
+        if len({_nesting(sym.key_of(b.item)) for b in sym.branches(keyed)}) > 1:
             raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
-        found = _keep_best(op, list(sym.branches(keyed)), lambda b: leading_numbers(b.item.items[0]))
-        numeric_keys = all(isinstance(x, Term) for b in found for x in leaves(b.item.items[0]))
-        best = tuple(b._replace(item=b.item.items[1]) for b in found)
+        found = _keep_best(op, list(sym.branches(keyed)), lambda b: leading_numbers(sym.key_of(b.item)))
+        numeric_keys = all(isinstance(x, Term) for b in found for x in leaves(sym.key_of(b.item)))
+        best = tuple(b._replace(item=sym.value_of(b.item)) for b in found)
         if numeric_keys and item_order.is_ordered_by_variables(items):  # of several best items, Python takes the first
             return self.head(SymCollection(tuple, best, by_variables=True))
         return self.head(SymCollection(tuple, best, ordered=numeric_keys and sym.is_ordered(items)))
@@ -283,45 +283,36 @@ class Library(Aggregates):
         if function is dict and len(args) == 1 and isinstance(args[0], SymTuple) and is_dict_record(args[0].kind):
             return make_keyed_record(dict(zip(field_names(args[0].kind), args[0].items, strict=True)) | keywords)
         if type(function) is MethodDescriptorType and args and sym.is_a(args[0], function.__objclass__):
-            if getattr(args[0], "default", None):
-                raise Unsupported(f"a method of dict is applied to {sym.describe(args[0])}", "call its own method")
-            return self.call_method(args[0], function.__name__, args[1:], keywords)
+            receiver, *others = args  # as in `set.union(a, b)`
+            if getattr(receiver, "default", None):
+                raise Unsupported(f"a method of dict is applied to {sym.describe(receiver)}", "call its own method")
+            return self.call_method(receiver, function.__name__, others, keywords)
         if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:
-            get = self.item if isinstance(function, operator.itemgetter) else self._getattr
-            values = [get(args[0], to_symbolic(key)) for key in function.__reduce__()[1]]
-            return values[0] if len(values) == 1 else sym.tuple_of(*values)
+            return self._call_getter(function, args[0])
         # `functools.wraps` may redirect `__wrapped__` to a function that the cache does not call.
         if type(function) is CACHED_FUNCTION and function.__wrapped__ in gc.get_referents(function):
-            preconditions.require_cacheable(function, sym.tuple_of(*args, *keywords.values()))
-            result = self.call(function.__wrapped__, args, keywords)
-            if any(isinstance(part, OneShotIterator) for part in components(result)):
-                raise Unsupported("an iterator is cached", "return a tuple")
-            return as_constant(result)
-        handlers: dict[Any, Callable[..., Value]] = {
-            tuple: lambda x=EMPTY_TUPLE, /: self.iterate(x), list: lambda x=EMPTY_TUPLE, /: self.iterate(x, list),
-            frozenset: lambda x=EMPTY_TUPLE, /: self.to_set(x), set: lambda x=EMPTY_TUPLE, /: self.to_set(x, set),
-            dict: lambda x=EMPTY_TUPLE, /: self.to_dict(x), bool: lambda x, /: sym.to_bool(x),
-            int: lambda x=smt.ZERO, /: sym.to_int(x), copy.copy: self._copy, copy.deepcopy: self.deep_copy,
-            deque: self._deque, Counter: self._counter, defaultdict: self._defaultdict,
-            any: lambda x, /: sym.any_item(self.members(x), sym.to_bool),
-            all: lambda x, /: smt.not_(sym.any_item(self.members(x), lambda item: smt.not_(sym.to_bool(item)))),
-            max: partial(self._min_or_max, "max"), min: partial(self._min_or_max, "min"),
-            abs: lambda x, /: smt.arithmetic("max", sym.to_int(x), smt.arithmetic("-", smt.ZERO, sym.to_int(x))),
-            len: self._len, range: self._range, enumerate: self._enumerate, zip: self._zip, map: self._map,
-            sorted: self._sorted, isinstance: self._isinstance, dataclasses.replace: self._replace_dataclass,
-            iter: lambda x, /: self.make_iterator(self.iterate(x)), next: self._next, cast: lambda kind, x, /: x,
-            filter: self._filter, itertools.chain: lambda *parts: self._chain(sym.tuple_of(*map(self.iterate, parts))),
-            vars(itertools.chain)["from_iterable"]: self._chain, vars(dict)["fromkeys"]: self._from_keys,
-            itertools.combinations: self._combinations,
-            itertools.product: self._product, print: self._print,
-            sum: self._sum, reduce: lambda *args: self.call(_reduce, list(args), {}), getattr: self._getattr,
-            reversed: self._reversed,
-            **{kind: partial(_make_getter, kind) for kind in (operator.itemgetter, operator.attrgetter)},
-            operator.add: partial(self.binary, ast.Add), operator.or_: partial(self.binary, ast.BitOr),
-            operator.le: partial(self.compare, ast.LtE), operator.lt: partial(self.compare, ast.Lt),
-            operator.ge: partial(self.compare, ast.GtE), operator.gt: partial(self.compare, ast.Gt),
-        }  # fmt: skip
-        translate = next((handler for builtin, handler in handlers.items() if builtin is function), None)
+            return self._call_cached(function, args, keywords)
+        return self._call_builtin(function, args, keywords)
+
+    def _call_getter(self, getter: Any, owner: Value) -> Value:
+        """Apply an `itemgetter` or an `attrgetter`."""
+        get = self.item if isinstance(getter, operator.itemgetter) else self._getattr
+        _, keys = getter.__reduce__()  # a getter shows its keys in no other way
+        values = [get(owner, to_symbolic(key)) for key in keys]
+        return values[0] if len(values) == 1 else sym.tuple_of(*values)
+
+    def _call_cached(self, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Call a function under `functools.cache`. All its callers share the result, so it may not be changed."""
+        preconditions.require_cacheable(function, sym.tuple_of(*args, *keywords.values()))
+        result = self.call(function.__wrapped__, args, keywords)
+        if any(isinstance(part, OneShotIterator) for part in components(result)):
+            raise Unsupported("an iterator is cached", "return a tuple")
+        return as_constant(result)
+
+    def _call_builtin(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Call one of the functions in `_builtins`. Raises Unsupported for any other."""
+        # A look-up by identity, because the called value may be unhashable or have an `__eq__` of the user.
+        translate = next((handler for builtin, handler in self._builtins().items() if builtin is function), None)
         if translate is None:
             advice = "use plain classes, lists, dicts and sets, and comprehensions with max, min, sum, any and all"
             raise Unsupported(f"{sym.describe(function)} is called", advice)
@@ -333,6 +324,63 @@ class Library(Aggregates):
         _bind_arguments(translate, sym.describe(function), args, keywords)
         with self.read_only(f"in a call of {sym.describe(function)}"):
             return translate(*args, **keywords)
+
+    def _builtins(self) -> dict[Any, Callable[..., Value]]:
+        """Return the symbolic version of each supported function. Its signature says which calls are understood."""
+        return {
+            # Conversions and constructors.
+            bool: lambda x, /: sym.to_bool(x),
+            int: lambda x=smt.ZERO, /: sym.to_int(x),
+            tuple: lambda x=EMPTY_TUPLE, /: self.iterate(x),
+            list: lambda x=EMPTY_TUPLE, /: self.iterate(x, list),
+            frozenset: lambda x=EMPTY_TUPLE, /: self.to_set(x),
+            set: lambda x=EMPTY_TUPLE, /: self.to_set(x, set),
+            dict: lambda x=EMPTY_TUPLE, /: self.to_dict(x),
+            vars(dict)["fromkeys"]: self._from_keys,
+            deque: self._deque,
+            Counter: self._counter,
+            defaultdict: self._defaultdict,
+            copy.copy: self._copy,
+            copy.deepcopy: self.deep_copy,
+            dataclasses.replace: self._replace_dataclass,
+            cast: lambda kind, x, /: x,
+            # Aggregates.
+            any: lambda x, /: sym.any_item(self.members(x), sym.to_bool),
+            all: lambda x, /: smt.not_(sym.any_item(self.members(x), lambda item: smt.not_(sym.to_bool(item)))),
+            max: partial(self._min_or_max, "max"),
+            min: partial(self._min_or_max, "min"),
+            len: self._len,
+            sum: self._sum,
+            sorted: self._sorted,
+            reduce: lambda *args: self.call(_reduce, list(args), {}),
+            # Iterators.
+            range: self._range,
+            enumerate: self._enumerate,
+            zip: self._zip,
+            map: self._map,
+            filter: self._filter,
+            reversed: self._reversed,
+            iter: lambda x, /: self.make_iterator(self.iterate(x)),
+            next: self._next,
+            itertools.chain: lambda *parts: self._chain(sym.tuple_of(*map(self.iterate, parts))),
+            vars(itertools.chain)["from_iterable"]: self._chain,
+            itertools.combinations: self._combinations,
+            itertools.product: self._product,
+            # Operators as functions.
+            abs: lambda x, /: smt.arithmetic("max", sym.to_int(x), smt.arithmetic("-", smt.ZERO, sym.to_int(x))),
+            operator.itemgetter: partial(_make_getter, operator.itemgetter),
+            operator.attrgetter: partial(_make_getter, operator.attrgetter),
+            operator.add: partial(self.binary, ast.Add),
+            operator.or_: partial(self.binary, ast.BitOr),
+            operator.le: partial(self.compare, ast.LtE),
+            operator.lt: partial(self.compare, ast.Lt),
+            operator.ge: partial(self.compare, ast.GtE),
+            operator.gt: partial(self.compare, ast.Gt),
+            # Others.
+            getattr: self._getattr,
+            isinstance: self._isinstance,
+            print: self._print,
+        }
 
     def _construct(self, kind: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Create a record. A field that its constructor does not set cannot be read."""
@@ -505,7 +553,8 @@ class Library(Aggregates):
         if isinstance(items, SymTuple):
             pairs = (sym.tuple_of(smt.plus(start, i), x) for i, x in enumerate(items.items))
             return self.make_iterator(sym.tuple_of(*pairs))
-        indexes = sym.vector(tuple, lambda p: smt.arithmetic("+", smt.plus(smt.RANK(p), items.padded - 1), start))
+        offset = 0 if items.padded else -1  # the item of process 1 has the index 1 or 0
+        indexes = sym.vector(tuple, lambda p: smt.arithmetic("+", smt.plus(smt.RANK(p), offset), start))
         return self._zip(sym.pad(start, indexes) if items.padded else indexes, items)
 
     def _zip(self, *iterables: Value, strict: Value = None) -> Value:
@@ -516,7 +565,7 @@ class Library(Aggregates):
             return self.make_iterator(sym.vector(tuple, lambda p: sym.tuple_of(*(part.at(p) for part in parts))))
         if parts and all(map(sym.is_padded, parts)):
             rest = sym.vector(tuple, lambda p: sym.tuple_of(*(part.at(p) for part in parts)))
-            return self.make_iterator(sym.pad(sym.tuple_of(*(part.branches[0].item for part in parts)), rest))
+            return self.make_iterator(sym.pad(sym.tuple_of(*(sym.unpad(part).first for part in parts)), rest))
         if all(isinstance(part, SymTuple) for part in parts) and len({len(part.items) for part in parts}) == 1:
             return self.make_iterator(sym.tuple_of(*map(sym.tuple_of, *(part.items for part in parts))))
         what = "items are paired by their positions"
@@ -534,8 +583,10 @@ class Library(Aggregates):
             return self.make_iterator(self.map_items(rows, lambda row: self.call(function, list(row.items), {})))
 
     def _product(self, *iterables: Value, repeat: Value = smt.ONE) -> Value:
-        parts = [self.iterate(one) for one in iterables] * {smt.ONE: 1, smt.constant(2): 2}.get(repeat, 0)
-        if len(parts) != 2:
+        parts = [self.iterate(one) for one in iterables]
+        if repeat is smt.constant(2):
+            parts = [*parts, *parts]
+        if len(parts) != 2 or repeat not in (smt.ONE, smt.constant(2)):
             raise Unsupported("a product has not two factors", "write nested loops")
         pairs = itertools.product(*map(sym.branches, parts))
         both = (Branch(a.bound + b.bound, smt.and_(a.test, b.test), sym.tuple_of(a.item, b.item)) for a, b in pairs)
@@ -560,8 +611,8 @@ class Library(Aggregates):
         self.require(smt.le(smt.ZERO, size := sym.to_int(size)), "the size is not negative")
         members = sym.group_members(group, tuple)
         fits = smt.eq(size, count := self._len(members))
-        if p := smt.as_process(size):  # the same again, solved for the variable of a range
-            fits = smt.and_(fits, smt.eq(p[0], smt.process_of(smt.plus(count, -p[1]))))
+        if number := smt.as_process(size):  # the same again, solved for the variable of a range
+            fits = smt.and_(fits, smt.eq(number.process, smt.process_of(smt.plus(count, -number.offset))))
         return self.make_iterator(SymCollection(tuple, (Branch((group,), fits, members),)))
 
     def _isinstance(self, value: Value, classes: Value, /) -> Term:
@@ -600,38 +651,66 @@ class Library(Aggregates):
     def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `value.name(*args, **keywords)` for a method that mutates nothing."""
         if isinstance(value, str):
-            if keywords or set("{}") & set(value.replace("{}", "", sum(not isinstance(x, StarArgument) for x in args))):
-                raise Unsupported("this use of format is not understood", "write an f-string")
-            return self.format_values(args)
+            return self._format_string(value, args, keywords)
         if name == "_replace" and not args:
             return self._replace(value, **keywords)
         if keywords or (name not in SET_METHODS and any(isinstance(arg, StarArgument) for arg in args)):
             what = f"the method {name} gets keywords, or an unknown number of arguments"
             raise Unsupported(what, "pass them one by one")
-        if name == "count" and len(args) == 1 and value.kind in (range, *sym.SEQUENCES):
-            return self._len(SymCollection(tuple, sym.filter_branches(value, lambda item: sym.equal(item, args[0]))))
-        if name == "copy" and not args:
-            return self._copy(value)
-        if name == "total" and not args and is_counter(value):
-            return self._sum(self.call_method(value, "values", [], {}))
-        if name == "get" and len(args) in (1, 2) and is_defaultdict(value) and args[1:] == [value.default.value]:
-            return sym.merge_cases([*self.lookup(value, args[0]), (smt.TRUE, args[1])])
-        original, value = value, self.with_all_keys(value)
-        if value.kind in SETS:
-            if name in SET_METHODS:
-                return reduce(partial(self._set_operation, SET_METHODS[name]), args, replace(value))
-            if name in ("issubset", "issuperset", "isdisjoint") and len(args) == 1:
-                other = self.to_set(args[0])
-                if name == "isdisjoint":
-                    return smt.not_(sym.any_item(value, partial(sym.contains, other)))
-                return sym.subset(value, other) if name == "issubset" else sym.subset(other, value)
-        if value.kind is dict:
-            if name == "get" and len(args) in (1, 2):
-                return sym.merge_cases([*self.lookup(value, args[0]), (smt.TRUE, args[1] if args[1:] else None)])
-            if name in ("items", "keys", "values") and not args:
-                view = value if name == "items" else self.map_items(value, lambda item: item.items[name == "values"])
-                return self.view_of(original, SymCollection(sym.Keys if name == "keys" else object, view.branches))
-        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", METHOD_ADVICE)
+        match name, args:
+            case "count", [wanted] if value.kind in (range, *sym.SEQUENCES):
+                matches = sym.filter_branches(value, lambda item: sym.equal(item, wanted))
+                return self._len(SymCollection(tuple, matches))
+            case "copy", []:
+                return self._copy(value)
+            case "total", [] if is_counter(value):
+                return self._sum(self.call_method(value, "values", [], {}))
+            case "get", [key, default] if is_defaultdict(value) and default == value.default.value:
+                return self._get(value, key, default)  # the keys that were only read make no difference then
+        contents = self.with_all_keys(value)
+        if contents.kind in SETS:
+            return self._call_set_method(contents, name, args)
+        if contents.kind is dict:
+            return self._call_dict_method(value, contents, name, args)
+        raise _unsupported_method(contents, name)
+
+    def _format_string(self, template: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate `template.format(*args)`. It cannot fail if its only braces are `{}`, each with an argument."""
+        known_arguments = [arg for arg in args if not isinstance(arg, StarArgument)]
+        rest = template.replace("{}", "", len(known_arguments))
+        if keywords or "{" in rest or "}" in rest:
+            raise Unsupported("this use of format is not understood", "write an f-string")
+        return self.format_values(args)
+
+    def _get(self, mapping: SymCollection, key: Value, default: Value) -> Value:
+        return sym.merge_cases([*self.lookup(mapping, key), (smt.TRUE, default)])
+
+    def _call_set_method(self, value: SymCollection, name: str, args: list[Value]) -> Value:
+        if name in SET_METHODS:
+            return reduce(partial(self._set_operation, SET_METHODS[name]), args, replace(value))
+        match name, args:
+            case "isdisjoint", [other]:
+                return smt.not_(sym.any_item(value, partial(sym.contains, self.to_set(other))))
+            case "issubset", [other]:
+                return sym.subset(value, self.to_set(other))
+            case "issuperset", [other]:
+                return sym.subset(self.to_set(other), value)
+        raise _unsupported_method(value, name)
+
+    def _call_dict_method(self, owner: Value, entries: SymCollection, name: str, args: list[Value]) -> Value:
+        """Evaluate `owner.name(*args)`, where `entries` is the dict `with_all_keys`."""
+        match name, args:
+            case "get", [key]:
+                return self._get(entries, key, None)
+            case "get", [key, default]:
+                return self._get(entries, key, default)
+            case "items", []:
+                return self.view_of(owner, SymCollection(object, entries.branches))
+            case "keys", []:
+                return self.view_of(owner, SymCollection(sym.Keys, self.map_items(entries, sym.key_of).branches))
+            case "values", []:
+                return self.view_of(owner, SymCollection(object, self.map_items(entries, sym.value_of).branches))
+        raise _unsupported_method(entries, name)
 
     def view_of(self, owner: Value, value: Value) -> Value:
         """Return the value as an object that becomes unreadable when `owner` changes."""
@@ -654,45 +733,77 @@ class Library(Aggregates):
         """Return the collection after the statement `value.name(*args)`."""
         if name == "clear" and not args and sym.is_a(value, list, set, dict, deque):
             return empty(value.kind)
-        if sym.is_a(value, deque) and (name, bool(args)) in (
-            ("popleft", False),
-            ("append", True),
-            ("extend", True),
-            ("remove", True),
-        ):
-            after = self.mutate(
-                replace(value, kind=list), *(("pop", [smt.ZERO]) if name == "popleft" else (name, args))
-            )
-            return self._deque(after)
-        if name.endswith("_update") and sym.is_a(value, set):
+        if sym.is_a(value, deque):
+            return self._mutate_deque(value, name, args)
+        if sym.is_a(value, list):
+            return self._mutate_list(value, name, args)
+        if sym.is_a(value, set):
+            return self._mutate_set(value, name, args)
+        if sym.is_a(value, dict):
+            return self._mutate_dict(value, name, args)
+        raise _unsupported_method(value, name)
+
+    def _mutate_deque(self, value: SymCollection, name: str, args: list[Value]) -> Value:
+        """Change a deque as the list of its items would be changed."""
+        if name == "popleft" and not args:
+            return self._deque(self.mutate(replace(value, kind=list), "pop", [smt.ZERO]))
+        if name in ("append", "extend", "remove") and args:
+            return self._deque(self.mutate(replace(value, kind=list), name, args))
+        raise _unsupported_method(value, name)
+
+    def _mutate_list(self, value: Value, name: str, args: list[Value]) -> Value:
+        match name, args:
+            case "pop", [smt.ZERO] if sym.is_ordered(value):
+                self.require(sym.to_bool(value), "there is a first item")
+                return self.get_slice(value, smt.ONE, None)
+            case "remove", [item] if isinstance(value, SymCollection):
+                return self._remove_from_list(value, item)
+            case "append", [item] if not isinstance(item, StarArgument):
+                return self.concatenate(list, (value, self.iterate(sym.tuple_of(item))))
+            case "extend", [items] if not isinstance(items, StarArgument):
+                return self.concatenate(list, (value, self.iterate(items)))
+        raise _unsupported_method(value, name)
+
+    def _remove_from_list(self, value: SymCollection, wanted: Value) -> SymCollection:
+        """Python removes the first equal item. The order may be unknown, so the proof must show that there is one."""
+        has_item = sym.any_item(value, lambda item: bound_equality(item, wanted).surely)
+        twice = sym.has_several(sym.filter_branches(value, lambda item: bound_equality(item, wanted).possibly))
+        self.require(smt.and_(has_item, smt.not_(twice)), "the list has the item exactly once")
+        rest = sym.drop_branches(value, lambda item: bound_equality(item, wanted).possibly)
+        return replace(value, branches=rest, vector=False, padded=False)
+
+    def _mutate_set(self, value: SymCollection, name: str, args: list[Value]) -> Value:
+        if name.endswith("_update"):  # such as difference_update
             return self.call_method(value, name.removesuffix("_update"), args, {})
-        if name == "setdefault" and len(args) == 2 and sym.is_a(value, dict):
-            return self.merge_dicts(self.to_dict(sym.tuple_of(sym.tuple_of(*args))), value)
-        if name == "pop" and args == [smt.ZERO] and sym.is_a(value, list) and sym.is_ordered(value):
-            self.require(sym.to_bool(value), "there is a first item")
-            return self.get_slice(value, smt.ONE, None)
-        if name == "remove" and len(args) == 1 and isinstance(value, SymCollection) and value.kind is list:
-            has_item = sym.any_item(value, lambda item: bound_equality(item, args[0]).surely)
-            twice = sym.has_several(sym.filter_branches(value, lambda item: bound_equality(item, args[0]).possibly))
-            self.require(smt.and_(has_item, smt.not_(twice)), "the list has the item exactly once")
-            rest = sym.drop_branches(value, lambda item: bound_equality(item, args[0]).possibly)
-            return replace(value, branches=rest, vector=False, padded=False)
-        if len(args) == 1 and not isinstance(args[0], StarArgument):
-            operands = args[0] if name in ("extend", "update") else sym.tuple_of(args[0])
-            if sym.is_a(value, list) and name in ("append", "extend"):
-                return self.concatenate(list, (value, self.iterate(operands)))
-            if sym.is_a(value, set) and name in ("add", "update", "discard", "remove"):
+        match name, args:
+            case _, [StarArgument()]:
+                pass
+            case "add", [item]:
+                return self.binary(ast.BitOr, value, self.to_set(sym.tuple_of(item)))
+            case "update", [items]:
+                return self.binary(ast.BitOr, value, self.to_set(items))
+            case "discard" | "remove", [item]:
                 if name == "remove":
-                    self.require(sym.contains(value, args[0]), "the set has the item")
-                return self.binary(ast.BitOr if name in ("add", "update") else ast.Sub, value, self.to_set(operands))
-            if sym.is_a(value, dict) and name == "update":
-                return self.merge_dicts(value, self.to_dict(operands))
-        if sym.is_a(value, dict) and name == "pop" and len(args) in (1, 2):
-            require_hashable(args[0])
-            if len(args) == 1:
-                self.require(sym.contains(value, args[0]), "the dict has the key")
-            return SymCollection(dict, sym.drop_branches(value, lambda item: sym.equal(item.items[0], args[0])))
-        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", METHOD_ADVICE)
+                    self.require(sym.contains(value, item), "the set has the item")
+                return self.binary(ast.Sub, value, self.to_set(sym.tuple_of(item)))
+        raise _unsupported_method(value, name)
+
+    def _mutate_dict(self, value: SymCollection, name: str, args: list[Value]) -> Value:
+        match name, args:
+            case "setdefault", [key, default]:
+                return self.merge_dicts(self.to_dict(sym.tuple_of(sym.tuple_of(key, default))), value)
+            case "update", [other] if not isinstance(other, StarArgument):
+                return self.merge_dicts(value, self.to_dict(other))
+            case "pop", [key] | [key, _]:
+                require_hashable(key)
+                if len(args) == 1:
+                    self.require(sym.contains(value, key), "the dict has the key")
+                return SymCollection(dict, sym.drop_branches(value, lambda item: sym.equal(sym.key_of(item), key)))
+        raise _unsupported_method(value, name)
+
+
+def _unsupported_method(value: Value, name: str) -> Unsupported:
+    return Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", METHOD_ADVICE)
 
 
 class Equality(NamedTuple):

@@ -210,8 +210,8 @@ class ResultLists:
             varies = any(symbol.name.startswith((STATE, VARIABLE_PREFIX, RESULT_PREFIX)) for symbol in term.symbols)
             if not varies and term.free.keys() & free <= {ME, SENDER, NUMBER, FROM}:
                 return term
-            if process := smt.as_process(term):
-                return smt.plus(smt.RANK(hide(process[0])), process[1])
+            if number := smt.as_process(term):
+                return smt.plus(smt.RANK(hide(number.process)), number.offset)
             args = (repeated.bound[0], *(x for x in term.free if x not in free))
             symbol = Symbol(f"{RESULT_PREFIX}item {len(self._definitions)}", tuple(x.sort for x in args), term.sort)
             self._definitions[symbol] = smt.substitute(term, dict(zip(args, symbol.axes, strict=True)))

@@ -61,7 +61,8 @@ class Mutation(Library):
 
     def track(self, value: Value, sharing: Sharing | None = None, name: str = "") -> Value:
         """Return the value with an identity for each new object in it."""
-        name = name or self.target_name or f"the object from line {self.location[1]}"
+        _, line = self.location
+        name = name or self.target_name or f"the object from line {line}"
         return self.heap.track(value, self.memory, name, self.loop_variables, sharing)
 
     def resolve(self, value: Value) -> Value:
@@ -255,7 +256,8 @@ class Mutation(Library):
         require_data(value, "copied")
         if any(site.is_view and not sym.is_mutable(*site.initial.values()) for site in find_sites(value)):
             raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
-        name = f"the copy from line {self.location[1]}"
+        _, line = self.location
+        name = f"the copy from line {line}"
         return self.track(forget_origins(value), Sharing().widen({name: value}, self.path, overlaps=False), name)
 
 

@@ -29,6 +29,8 @@ from .values import SETS, Branch, EnumWord, SymCollection, SymTuple, Transient, 
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
 COUNTER_OPERATORS = {ast.Add: "+", ast.Sub: "-", ast.BitOr: "max", ast.BitAnd: "min"}
+MAX_BASE, MAX_EXPONENT = 2**16, 128
+"""The largest constant power that is computed. It covers the moduli of all machine words, and stays quick."""
 ONLY_ONE = "only one item can come first"
 UNKNOWN_KEYS = "keys that were read"
 """The prefix of the predicates that stand for the keys which reading has added to a defaultdict."""
@@ -85,8 +87,10 @@ class Operators:
     def assuming(self, test: Term, loop: tuple[Term, ...] | None = None) -> Iterator[None]:
         """Execute the block with `test` added to the path condition; in one more loop, if its variables are given."""
         before = self.path, self.depth, self.loop_variables
-        self.path, self.depth = smt.and_(self.path, test), self.depth + (loop is not None)
-        self.loop_variables += loop or ()
+        self.path = smt.and_(self.path, test)
+        if loop is not None:
+            self.depth += 1
+            self.loop_variables += loop
         try:
             yield
         finally:
@@ -147,9 +151,8 @@ class Operators:
             return SymCollection(dict, tuple(Branch((), smt.TRUE, pair) for pair in pairs))
         if not is_defaultdict(value) or not value.branches:
             return value
-        shape = infer_shape(
-            self.to_set(SymCollection(object, tuple(b._replace(item=b.item.items[0]) for b in value.branches)))
-        )
+        keys = tuple(b._replace(item=sym.key_of(b.item)) for b in value.branches)
+        shape = infer_shape(self.to_set(SymCollection(object, keys)))
         assert isinstance(shape, Entries)
         (extra,) = arbitrary_value(shape, f"{UNKNOWN_KEYS} {next(_serial)}", self.loop_variables).branches
         test = smt.and_(extra.test, smt.not_(sym.contains(value, extra.item)))
@@ -170,7 +173,7 @@ class Operators:
             value.spent = True
             return value.items
         if sym.is_a(value, dict):
-            return SymCollection(object, tuple(b._replace(item=b.item.items[0]) for b in sym.branches(value)))
+            return SymCollection(object, tuple(b._replace(item=sym.key_of(b.item)) for b in sym.branches(value)))
         if not (sym.is_sequence(value) or isinstance(value, SymCollection)):
             raise Unsupported(f"{sym.describe(value)} is iterated", "iterate over a whole tuple or set, with an `if`")
         return value
@@ -207,7 +210,7 @@ class Operators:
             if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == smt.BOOL:
                 # There is a value for False and one for True, and these may be steps.
                 return SymCollection(dict, pairs, distinct=True)
-            keys = [b._replace(bound=b.bound[:-1], item=b.item.items[0]) for b in pairs]
+            keys = [b._replace(bound=b.bound[:-1], item=sym.key_of(b.item)) for b in pairs]
             numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
             last_wins = numeric and found.by_variables and begins_with_variables(keys)  # as in `deduplicate`
             return deduplicate(SymCollection(dict, pairs), (lambda *_: None) if last_wins else self.require)
@@ -227,7 +230,7 @@ class Operators:
         old, new = replace(old), replace(new)  # as plain dicts
         require_one_type(self.to_set(old), self.to_set(new))
         added = tuple(sym.branches(new))
-        union = SymCollection(dict, added + sym.drop_branches(old, lambda item: sym.contains(new, item.items[0])))
+        union = SymCollection(dict, added + sym.drop_branches(old, lambda item: sym.contains(new, sym.key_of(item))))
         return deduplicate(union, self.require) if any(b.bound for b in union.branches) else union
 
     def unpack(self, value: Value, count: int, star: int | None = None) -> tuple[Value, ...]:
@@ -272,8 +275,8 @@ class Operators:
     def lookup(self, mapping: SymCollection, key: Value) -> list[tuple[Term, Value]]:
         """Return the cases in which a dict has the key, each with the value."""
         require_hashable(key)
-        entries = sym.find_by_key(mapping, lambda item: sym.equal(item.items[0], key))
-        return [(test, item.items[1]) for test, item in entries]
+        entries = sym.find_by_key(mapping, lambda item: sym.equal(sym.key_of(item), key))
+        return [(test, sym.value_of(item)) for test, item in entries]
 
     def item(self, value: Value, index: Value) -> Value:
         """Evaluate `value[index]`."""
@@ -308,13 +311,13 @@ class Operators:
 
     def _at_padded(self, value: SymCollection, index: Value) -> Value:
         is_first, p = self._padded_index(index)
-        return sym.merge(is_first, value.branches[0].item, value.at(p))
+        return sym.merge(is_first, sym.unpad(value).first, value.at(p))
 
     def _item_or_default(self, mapping: SymCollection, key: Value) -> Value:
         """Evaluate `mapping[key]` for a Counter or a defaultdict, without adding the key."""
         assert mapping.default
         if is_defaultdict(mapping):  # `with_all_keys` takes the type of the keys that were read from the other keys
-            keys = SymCollection(set, tuple(b._replace(item=b.item.items[0]) for b in mapping.branches))
+            keys = SymCollection(set, tuple(b._replace(item=sym.key_of(b.item)) for b in mapping.branches))
             wider = replace(keys, branches=(*keys.branches, Branch((), smt.TRUE, key)))
             if infer_shape(keys) != infer_shape(wider):
                 self.require(smt.FALSE, "a defaultdict is read only with the type of keys that are assigned in it")
@@ -347,7 +350,7 @@ class Operators:
             k = self.process_at(index)
             return sym.vector(list, lambda p: sym.merge(smt.eq(p, k), item, value.at(p)))
         if sym.is_padded(value):
-            (is_first, k), first = self._padded_index(index), value.branches[0].item
+            (is_first, k), first = self._padded_index(index), sym.unpad(value).first
             rest = sym.vector(list, lambda p: sym.merge(smt.and_(smt.not_(is_first), smt.eq(p, k)), item, value.at(p)))
             return sym.pad(sym.merge(is_first, item, first), rest)
         i = self._constant_index(value, index)
@@ -358,12 +361,12 @@ class Operators:
         if start is stop is None and sym.is_a(value, list):
             return replace(value)
         if sym.is_padded(value) and value.kind in (tuple, list) and start in (None, smt.ONE) and stop is None:
-            return sym.unpad(value)[1] if start else value
+            return sym.unpad(value).rest if start else value
         if sym.is_vector(value) and value.kind in (tuple, list):
             return Slice(replace(value), start, stop) if start or stop else value
         if sym.is_sequence(value) and all(end is None or end.op == "const" for end in (start, stop)):
-            ends = [end.data if end else None for end in (start, stop)]
-            return SymTuple(list if value.kind is list else tuple, value.items[ends[0] : ends[1]])
+            first, end = (limit.data if limit else None for limit in (start, stop))
+            return SymTuple(list if value.kind is list else tuple, value.items[first:end])
         if sym.is_ordered(value) and isinstance(value, SymCollection) and self.choices:
             return replace(self.choices.get_slice(value, start or smt.ZERO, stop))
         raise Unsupported(f"a slice is taken of {sym.describe(value)}", SLICE_ADVICE)
@@ -415,45 +418,48 @@ class Operators:
         if sym.is_a(a, sym.Keys) or sym.is_a(b, sym.Keys):
             a, b = (self.to_set(x, set) if sym.is_a(x, sym.Keys, *SETS) else x for x in (a, b))
         if isinstance(a, Term) and isinstance(b, Term):
-            if op in (ast.BitAnd, ast.BitOr) and a.sort == b.sort == smt.BOOL:
-                return smt.and_(a, b) if op is ast.BitAnd else smt.or_(a, b)
-            if op is ast.Pow and a.op == b.op == "const" and 0 <= b.data <= 128 and abs(a.data) <= 2**16:
-                return smt.constant(int(a.data**b.data))
-            # A neighbour on a ring.
-            if op is ast.Mod and b is smt.PROCESS_COUNT and (p := smt.as_process(a)) and -2 <= p[1] <= 0:
-                return smt.ite(smt.lt(a, smt.ZERO), smt.arithmetic("+", a, b), smt.ite(smt.eq(a, b), smt.ZERO, a))
-            if op in ARITHMETIC and (op not in (ast.FloorDiv, ast.Mod) or (b.op == "const" and b.data > 0)):
-                return smt.arithmetic(ARITHMETIC[op], sym.to_int(a), sym.to_int(b))
+            result = _combine_scalars(op, a, b)
         elif sym.is_a(a, *SETS) and sym.is_a(b, *SETS):
-            if op is ast.BitOr:
-                return SymCollection(a.kind, (*sym.branches(a), *sym.branches(b)))
-            if op is ast.BitXor:
-                return self.binary(ast.BitOr, self.binary(ast.Sub, a, b), self.binary(ast.Sub, b, a))
-            if op is ast.BitAnd:
-                require_one_type(a, b)
-                return SymCollection(a.kind, sym.filter_branches(a, lambda item: sym.contains(b, item)))
-            if op is ast.Sub:
-                return SymCollection(a.kind, sym.drop_branches(a, lambda item: sym.contains(b, item)))
-        elif op in COUNTER_OPERATORS and is_counter(a) and is_counter(b):
+            result = self._combine_sets(op, a, b)
+        elif sym.is_a(a, dict) and sym.is_a(b, dict) and op is not ast.Mult:
+            result = self._combine_dicts(op, a, b)
+        elif op is ast.Mult:
+            result = _repeat(b, a) if isinstance(a, Term) else _repeat(a, b)
+        else:
+            result = self._add_sequences(a, b) if op is ast.Add else None
+        if result is None:
+            sign = ast.unparse(ast.BinOp(ast.Name(""), op(), ast.Name(""))).strip()
+            raise Unsupported(f"{sign} is applied to {sym.describe(a)} and {sym.describe(b)}")
+        return result
+
+    def _combine_sets(self, op: type[ast.operator], a: SymCollection, b: SymCollection) -> Value:
+        """Evaluate `a op b` for two sets; return None for an operator that sets lack."""
+        if op is ast.BitOr:
+            return SymCollection(a.kind, (*sym.branches(a), *sym.branches(b)))
+        if op is ast.BitXor:
+            return self.binary(ast.BitOr, self.binary(ast.Sub, a, b), self.binary(ast.Sub, b, a))
+        if op is ast.BitAnd:
+            require_one_type(a, b)
+            return SymCollection(a.kind, sym.filter_branches(a, lambda item: sym.contains(b, item)))
+        if op is ast.Sub:
+            return SymCollection(a.kind, sym.drop_branches(a, lambda item: sym.contains(b, item)))
+        return None
+
+    def _combine_dicts(self, op: type[ast.operator], a: SymCollection, b: SymCollection) -> Value:
+        """Evaluate `a op b` for two dicts; return None for an operator that they lack."""
+        if op in COUNTER_OPERATORS and is_counter(a) and is_counter(b):
             return self._combine_counters(COUNTER_OPERATORS[op], a, b)
-        elif op is ast.BitOr and sym.is_a(a, dict) and sym.is_a(b, dict):
+        if op is ast.BitOr:
             default = next((x.default for x in (a, b) if is_defaultdict(x)), None)
             return sym.with_default(self.merge_dicts(self.to_dict(a), self.to_dict(b)), default)
-        elif op is ast.Mult:
-            row, times = (b, a) if isinstance(a, Term) else (a, b)
-            is_single = isinstance(row, SymTuple) and row.kind in (tuple, list) and len(row.items) == 1
-            if is_single and times is smt.PROCESS_COUNT:
-                return sym.vector(row.kind, lambda p: row.items[0])
-            if is_single and times is smt.plus(smt.PROCESS_COUNT, 1):
-                return sym.pad(row.items[0], sym.vector(row.kind, lambda p: row.items[0]))
-            what = "this repetition has not one item for each process"
-            raise Unsupported(what, "write [0] * processes, or use a dict")
-        elif op is ast.Add:
-            left, right = (x.vector if isinstance(x, Slice) else x for x in (a, b))
-            if sym.is_a(left, tuple, list) and sym.is_a(right, left.kind):
-                return self.concatenate(left.kind, (a, b))
-        sign = ast.unparse(ast.BinOp(ast.Name(""), op(), ast.Name(""))).strip()
-        raise Unsupported(f"{sign} is applied to {sym.describe(a)} and {sym.describe(b)}")
+        return None
+
+    def _add_sequences(self, a: Value, b: Value) -> Value:
+        """Evaluate `a + b` for two tuples or two lists, or slices of them; return None for other values."""
+        left, right = (x.vector if isinstance(x, Slice) else x for x in (a, b))
+        if sym.is_a(left, tuple, list) and sym.is_a(right, left.kind):
+            return self.concatenate(left.kind, (a, b))
+        return None
 
     def _combine_counters(self, op: str, a: SymCollection, b: SymCollection) -> SymCollection:
         """Apply the arithmetic operation to the two counts of each key, and keep the positive results."""
@@ -492,6 +498,30 @@ class Operators:
             rest = self.compare(op, sym.tuple_of(*a.items[1:]), sym.tuple_of(*b.items[1:]))
             return smt.ite(sym.equal(a.items[0], b.items[0]), rest, self.compare(op, a.items[0], b.items[0]))
         return (smt.lt if op is ast.Lt else smt.le)(sym.to_int(a), sym.to_int(b))
+
+
+def _combine_scalars(op: type[ast.operator], a: Term, b: Term) -> Term | None:
+    """Evaluate `a op b` for numbers or Booleans; return None if linear arithmetic cannot express it."""
+    if op in (ast.BitAnd, ast.BitOr) and a.sort == b.sort == smt.BOOL:
+        return smt.and_(a, b) if op is ast.BitAnd else smt.or_(a, b)
+    if op is ast.Pow and a.op == b.op == "const" and 0 <= b.data <= MAX_EXPONENT and abs(a.data) <= MAX_BASE:
+        return smt.constant(int(a.data**b.data))
+    # A neighbour on a ring, as in `(me - 2) % processes`. The number is from -1 to n, so it wraps around at most once.
+    if op is ast.Mod and b is smt.PROCESS_COUNT and (number := smt.as_process(a)) and -2 <= number.offset <= 0:
+        return smt.ite(smt.lt(a, smt.ZERO), smt.arithmetic("+", a, b), smt.ite(smt.eq(a, b), smt.ZERO, a))
+    if op in ARITHMETIC and (op not in (ast.FloorDiv, ast.Mod) or (b.op == "const" and b.data > 0)):
+        return smt.arithmetic(ARITHMETIC[op], sym.to_int(a), sym.to_int(b))
+    return None
+
+
+def _repeat(row: Value, times: Value) -> SymCollection:
+    """Evaluate `[item] * processes` or `[item] * (processes + 1)`. Raises Unsupported for another repetition."""
+    is_single = isinstance(row, SymTuple) and row.kind in (tuple, list) and len(row.items) == 1
+    if not is_single or (times is not smt.PROCESS_COUNT and times is not smt.plus(smt.PROCESS_COUNT, 1)):
+        raise Unsupported("this repetition has not one item for each process", "write [0] * processes, or use a dict")
+    (item,) = row.items
+    vector = sym.vector(row.kind, lambda p: item)
+    return vector if times is smt.PROCESS_COUNT else sym.pad(item, vector)
 
 
 def is_counter(value: Value) -> bool:

@@ -51,8 +51,9 @@ class PathInterpreter(ScanInterpreter):
 
     def next_decision(self) -> bool:
         """Return the outcome of the next undetermined test; True once the given decisions are used up."""
+        if self._decisions_used == len(self.decisions):
+            self.decisions.append(True)
         self._decisions_used += 1
-        self.decisions += [True] * (self._decisions_used - len(self.decisions))
         return self.decisions[self._decisions_used - 1]
 
     def fork(self, test: Term) -> bool:
@@ -151,9 +152,11 @@ class Iteration(PathInterpreter):
                 return super().head(items)
         if id(items) not in self._chosen_first_items or not self.is_certain:
             found = self._choose_any(items)
-            self._chosen_first_items |= {id(items): (items, found)} if self.is_certain else {}
+            if self.is_certain:
+                self._chosen_first_items[id(items)] = items, found  # keeping `items` alive keeps its id unique
             return found
-        return self._chosen_first_items[id(items)][1]
+        _, chosen = self._chosen_first_items[id(items)]
+        return chosen
 
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
         """Evaluate `min` or `max`. Any entry may be the best one; the key only has to raise no error."""
@@ -231,9 +234,9 @@ class Iteration(PathInterpreter):
         self._loop_scopes.append(scope)
         flow = self._execute_iteration(node, entry.item)
         self._inner_writes = range(start, len(self.heap.writes)) if repeats else self._inner_writes
-        if flow[0] is smt.FALSE:
+        if flow.falls_through is smt.FALSE:
             return self._join_jumps(flow, ast.Break)
-        if flow[1] or not repeats:
+        if flow.exits or not repeats:
             raise Unsupported("the inner loop ends in several ways", ONE_ENTRY_ADVICE)
         scope.variables |= temporary
         return self.execute_block(node.orelse)

@@ -200,10 +200,10 @@ def _cached_calls(function: Any) -> Iterator[tuple[tuple[Any, ...], dict[str, An
     A key is a lone int or str, or else a tuple: the positional arguments; if there are keywords, a bare `object` and
     each name with its value; and if the cache is `typed`, the type of each argument.
     """
-    is_typed = function.cache_parameters()["typed"]
+    parts_per_value = 2 if function.cache_parameters()["typed"] else 1
     tables = [x for x in gc.get_referents(function) if type(x) is dict and x is not vars(function)]
     for key in [key if type(key) is tuple else (key,) for table in tables for key in list(table)]:
-        positional = next((i for i, x in enumerate(key) if type(x) is object), len(key) // (1 + is_typed))
-        keywords = (len(key) - positional * (1 + is_typed)) // (2 + is_typed)
+        positional = next((i for i, x in enumerate(key) if type(x) is object), len(key) // parts_per_value)
+        keywords = (len(key) - positional * parts_per_value) // (parts_per_value + 1)  # each has its name too
         named = key[positional + 1 : positional + 1 + 2 * keywords]
         yield key[:positional], dict(zip(named[::2], named[1::2], strict=True))

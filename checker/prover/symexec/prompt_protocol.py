@@ -25,7 +25,7 @@ from .algorithm import DEST, ME, NUMBER, SENDER
 from .buffer_loops import MethodPath, StepwiseInterpreter, translate_with_loops
 from .protocol import FROM, Handler, MethodInterpreter, SymbolicProtocol, translate_protocol
 from .recursion import RecursionInterpreter
-from .statements import ONE_ITERATION, Flow
+from .statements import FALLS_THROUGH, ONE_ITERATION, Flow
 from .values import Unsupported, Value
 
 FROM_OTHER_PROCESS = "the signal comes from another process"
@@ -74,7 +74,7 @@ class _ReceivePath(_PromptPath):
         if isinstance(node, ast.While) and self.forks_here() and not node.orelse and not scopes.has_jump(node.body):
             self._in_first_iteration = True
             flow, self._in_first_iteration = self._if(self._condition(node.test), node.body, []), False
-            if flow != (smt.TRUE, []):
+            if flow != FALLS_THROUGH:
                 raise Unsupported("the loop returns", "return after it")
         return super().execute(node)
 
@@ -120,7 +120,9 @@ def translate_prompt(model: Model, load: str) -> SymbolicProtocol:
     try:
         protocol = translate_protocol(model, load, _WholeMethodInterpreter)
     except Unsupported as error:
-        with suppress(*() if "`while" in error.what else (Unsupported,)):  # report the error that says more
+        if "`while" in error.what:  # the loop was the obstacle, so an error of the next attempt says more
+            return _translate_prompt_loops(model, load)
+        with suppress(Unsupported):
             return _translate_prompt_loops(model, load)
         raise
     return _translate_prompt_loops(model, load) if _has_obligation(protocol, ONE_ITERATION) else protocol

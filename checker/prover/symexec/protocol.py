@@ -22,6 +22,7 @@ from . import values as sym
 from .algorithm import (
     CONTROL,
     DEST,
+    MAX_WIDENINGS,
     ME,
     NUMBER,
     PROCESS_CONSTANTS,
@@ -188,15 +189,17 @@ def translate_protocol(
     """Translate a model under a load. Raises Unsupported, with the file and line of the offending code."""
     require_supported_model(model)
     protocol = SymbolicProtocol()
-    for _ in range(10):  # an empty queue shows its shape only after some steps, and cannot be read until then
+    for _ in range(
+        MAX_WIDENINGS
+    ):  # an empty queue shows its shape only after some steps, and cannot be read until then
         before, translated, errors = protocol.summary(), [], []
         for name, kind in _methods_to_translate(protocol):
             handler = Handler(name, kind, source_location(getattr(model, name)))
             try:
                 with locate_errors(handler.location):
-                    for pair in interpreter(load, handler.location).handlers(model, handler, protocol):
-                        translated.append(pair)
-                        widen_shapes(protocol, pair[0].moves)
+                    for part, run in interpreter(load, handler.location).handlers(model, handler, protocol):
+                        translated.append((part, run))
+                        widen_shapes(protocol, part.moves)
             except Unsupported as error:
                 if name == "start":
                     raise
@@ -251,7 +254,8 @@ def execute_method(
         control = _with_original_messages(shapes.arbitrary_value(protocol.signals[handler.kind], SIGNAL))
         arguments.append(SymTuple(Signal, (RANK(FROM), RANK(ME), control)))
     elif handler.name == "receive" and protocol.relays:
-        arguments.append(SymTuple(Packet, (RANK(FROM), *symbolic_packet(protocol.control, ME).items[1:])))
+        _, to, message, control = symbolic_packet(protocol.control, ME).items
+        arguments.append(SymTuple(Packet, (RANK(FROM), to, message, control)))
     elif handler.name != "internal":
         arguments.append(
             symbolic_message(ME, NUMBER) if handler.name == "send" else symbolic_packet(protocol.control, ME)
@@ -266,13 +270,14 @@ def execute_method(
             if not sym.is_a(step := run.unwrap(step), Step):
                 what = f"the method gives {sym.describe(step)}"
                 raise Unsupported(what, "return a Step, or None while it has to wait")
-            state, (packets, delivered, depends_on, _) = step.items[0], map(run.unwrap, step.items[1:])
+            state, *effects = step.items
+            packets, delivered, depends_on, _ = map(run.unwrap, effects)
         if depends_on is not None:
             raise Unsupported("the step has depends_on, and the order is not semantic", "leave it out")
         yield Move(bound, smt.and_(has_result, test), state, *step_sequences(packets, delivered))
         protocol.sharing = widen_sharing(protocol.sharing, smt.and_(has_result, test), **{STATE: state})
         for one in (b.item for b in sym.branches(packets) if sym.is_a(b.item, Packet, Signal)):
-            control = {CONTROL if one.kind is Packet else SIGNAL: one.items[-1]}
+            control = {CONTROL if one.kind is Packet else SIGNAL: sym.field_of(one, "control")}
             protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **control)
 
 
@@ -282,10 +287,11 @@ def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
         protocol.state = shapes.join(protocol.state, shapes.infer_shape(move.state, PROCESS_CONSTANTS))
         for one in (branch.item for branch in sym.branches(move.packets)):
             if sym.is_a(one, Signal):
-                protocol.register_signal(one.items[2])
+                protocol.register_signal(sym.field_of(one, "control"))
             elif sym.is_a(one, Packet):
-                protocol.relays |= sym.is_a(one.items[2], Message) and one.items[2].items[0] is RANK(SENDER)
-                protocol.control = shapes.join(protocol.control, shapes.infer_shape(one.items[3]))
+                _, _, message, control = one.items
+                protocol.relays |= sym.is_a(message, Message) and sym.field_of(message, "sender") is RANK(SENDER)
+                protocol.control = shapes.join(protocol.control, shapes.infer_shape(control))
             else:
                 raise Unsupported(f"the step transmits {sym.describe(one)}", "transmit Packets and Signals")
     if shapes.has_queue(protocol.control):
@@ -294,9 +300,9 @@ def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
 
 def _as_process(value: Value, role: str) -> Term:
     found = smt.as_process(value) if isinstance(value, Term) else None
-    if found is None or found[1]:
+    if found is None or found.offset:
         raise Unsupported(f"{role} is a computed number", "take it from a message, a packet or a loop over all")
-    return found[0]
+    return found.process
 
 
 def _message_id(value: Value) -> tuple[Term, Term]:
@@ -304,7 +310,8 @@ def _message_id(value: Value) -> tuple[Term, Term]:
     if not sym.is_a(value, Message) or are_confusable(value, symbolic_message(ME, NUMBER)):
         what = f"{sym.describe(value)} stands in the place of a message"
         raise Unsupported(what, "pass the Message on as it was given")
-    return _as_process(value.items[0], "the sender of a message"), sym.to_int(value.items[1])
+    sender, number, _ = value.items
+    return _as_process(sender, "the sender of a message"), sym.to_int(number)
 
 
 def _with_original_messages(value: Value) -> Value:

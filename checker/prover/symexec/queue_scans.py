@@ -23,7 +23,8 @@ from ..smt.terms import Symbol, Term
 from . import loop_variables, scopes, shapes
 from . import values as sym
 from .heap import CONSTANT, COPY_ADVICE, Sharing, Variables, Write, find_objects, find_sites, forget_origins
-from .interpreter import ORDER_ADVICE, mutated_names
+from .interpreter import mutated_names
+from .loop_summary import ORDER_ADVICE
 from .loop_variables import PartPath, split_parts, symbols_in
 from .mutation import RENEWED
 from .protocol import MethodInterpreter
@@ -132,7 +133,7 @@ class ScanInterpreter(MethodInterpreter):
         carried.set_parts(start)
         with self.assuming(entry.test, entry.bound):
             flow = self._execute_iteration(node, entry.item)
-            _require(not self._join_jumps(flow, ast.Break)[1])
+            _require(not self._join_jumps(flow, ast.Break).exits)
             carried.require_separate(names, self.path)
         for name in names:
             found |= loop_variables.split_like(self.read(name), carried.values[name], (name,))
@@ -140,7 +141,7 @@ class ScanInterpreter(MethodInterpreter):
             not any(find_sites(b.item) for x in found.values() if isinstance(x, SymCollection) for b in x.branches)
         )
         scope.variables = before
-        return found, smt.or_(*(one.test for one in flow[1]))
+        return found, smt.or_(*(one.test for one in flow.exits))
 
 
 def _require(holds: bool) -> None:

@@ -9,6 +9,15 @@ One *iteration* is the work of a call without its inner call: here, emit one sig
 method stores `last` unchanged, its step equals the step without the call, followed by some iterations on that field of
 the state. If it instead took n unchanged from the state, the iterations come before the step. Either way a proof about
 any number of iterations covers the method, provided that the recursion terminates.
+
+The translation has three stages:
+1. `RecursionInterpreter` meets a function that calls itself, and infers a `Recursion`: which arguments change, what the
+   parts of the result are, and what one iteration does.
+2. The calling method goes on with unknown results. In place of the call's signals, its step gets a placeholder.
+3. `split` finds the placeholder (`CallSite`), takes the call out of the step, and adds a handler for the iterations.
+
+A `Branch` is a comprehension `item for bound if test`. A shape is the inferred type of a value, which is encoded as one
+SMT function for each of its parts (see `shapes`). ME takes the step.
 """
 
 from __future__ import annotations
@@ -19,6 +28,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import count
 from types import FunctionType
+from typing import NamedTuple
 
 from precede.models import Signal
 from ..smt import terms as smt
@@ -35,28 +45,56 @@ from .scopes import OneShotIterator
 from .statements import Flow
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
-PREFIX = "recursion"
+ARGUMENT, RESULT = "recursion argument", "recursion result"
+"""The roles (`Symbol.role`) of the functions that stand for the changing arguments of a call, and for its results."""
+RECURSION_AFTER, RECURSION_BEFORE = "the recursion after a step", "the recursion before a step"
+"""The names of the handlers whose moves are iterations."""
+MAX_ROUNDS = 8
+"""How often a function is executed to infer its `Recursion`. Two rounds follow the last that widens an argument."""
 FORM_ADVICE = (
     "return the changed arguments and a tuple of signals, with those of the inner call last; or write a `while` loop"
 )
 STORE_ADVICE = "store the results of the recursive function as they are, and transmit all its signals"
+_serial = count()
+
+
+class ResultForm(NamedTuple):
+    """What a recursive function returns. For the example above it is `ResultForm(tuple, [0, None], tuple)`."""
+
+    kind: type
+    arguments: list[int | None]
+    """For each field, the position of the argument whose final value it is; None for the field with the signals."""
+    signals_kind: type
+
+
+class Iteration(NamedTuple):
+    """For any values of `bound` that pass the `test`, an iteration may emit `signals` and go on with `arguments`."""
+
+    bound: tuple[Term, ...]
+    test: Term
+    arguments: Value
+    signals: Value
 
 
 @dataclass(eq=False)
 class Recursion:
-    """One outermost call of a recursive function, and what has been inferred about it."""
+    """One outermost call of a recursive function, and what has been inferred about it.
+
+    A generator yields several results. They are numbered by a term `alternative`, which is 0 for a plain function.
+    """
 
     function: FunctionType
     args: list[Value]
-    name: str
+    serial: int = field(default_factory=lambda: next(_serial))
     carried: dict[int, shapes.Shape] = field(default_factory=dict)
-    """The shape (inferred type) of each argument that an inner call changes, by position."""
-    kind: type = tuple  # the class of the result
-    sources: list[int | type] = field(default_factory=list)
-    """For each field of the result, the argument that it updates, or the class of the signals: [0, tuple] above."""
-    is_generator: bool = False  # a generator yields several results, numbered by `alternative`
-    iterations: list[Branch] = field(default_factory=list)
-    """The ways to make one iteration. Each item is a pair: the changed arguments, and the signals."""
+    """The shape of each argument that an inner call changes, by position."""
+    form: ResultForm | None = None
+    is_generator: bool = False
+    iterations: list[Iteration] = field(default_factory=list)
+
+    def path(self, role: str) -> str:
+        """Return how the names of this call's functions with the role ARGUMENT or RESULT begin."""
+        return f"{role}#{self.serial}"
 
     @property
     def shape(self) -> shapes.Fields:
@@ -72,29 +110,37 @@ class Recursion:
 
     def has_result(self, alternative: Term) -> Term:
         """Return the formula "the generator yields a result with the index `alternative`"."""
-        return Symbol(f"{self.name} result", (INT,), BOOL)(alternative)
+        return Symbol(self.path(RESULT), (INT,), BOOL)(alternative)
 
     def has_signal(self, alternative: Term, position: Term) -> Term:
         """Return the formula "this result has a signal at this position"."""
-        return Symbol(f"{self.name} result's signals", (INT, INT), BOOL)(alternative, position)
+        return Symbol(f"{self.path(RESULT)}.signals", (INT, INT), BOOL)(alternative, position)
 
     def result_values(self, alternative: Term) -> SymTuple:
         """Return the changed arguments as they are in this result."""
-        return SymTuple(tuple, shapes.arbitrary_value(self.shape, f"{self.name} result", (alternative,)).items)
+        return SymTuple(tuple, shapes.arbitrary_value(self.shape, self.path(RESULT), (alternative,)).items)
 
-    def define_cells(self, values: Value, name: str = "argument", *at: Term) -> dict[Symbol, Term]:
-        """Define the functions of the changing arguments, or of the results, by these values."""
-        cells = shapes.to_cells(self.shape, values, f"{self.name} {name}", _require_valid, at)
+    def define_arguments(self, values: Value) -> dict[Symbol, Term]:
+        """Define the functions of the changing arguments by these values."""
+        return {x.symbol: x.value for x in shapes.to_cells(self.shape, values, self.path(ARGUMENT), _require_valid)}
+
+    def define_results(self, values: Value) -> dict[Symbol, Term]:
+        """Define the functions of the changed arguments, in every result, by these values."""
+        any_alternative = smt.variable("axis0", INT)
+        cells = shapes.to_cells(self.shape, values, self.path(RESULT), _require_valid, (any_alternative,))
         return {x.symbol: x.value for x in cells}
 
     def arbitrary_results(self, args: list[Value]) -> Branch:
         """Return unknown results for a call. Its signals are placeholders, by which `CallSite` finds the call again."""
-        alternative, place = smt.fresh(INT) if self.is_generator else smt.ZERO, smt.fresh(INT)
-        item = SymTuple(object, (self, alternative, *(args[i] for i in self.carried)))
-        signals = Branch((place,), self.has_signal(alternative, place), item)
+        assert self.form is not None
+        alternative, position = smt.fresh(INT) if self.is_generator else smt.ZERO, smt.fresh(INT)
+        # A placeholder is a symbolic tuple, so that a substitution in the step also reaches the call's arguments.
+        placeholder = SymTuple(object, (self, alternative, *(args[i] for i in self.carried)))
+        signals = Branch((position,), self.has_signal(alternative, position), placeholder)
         values = dict(zip(self.carried, self.result_values(alternative).items, strict=True))
-        parts = (values[x] if isinstance(x, int) else SymCollection(x, (signals,)) for x in self.sources)
-        return Branch((alternative,), self.has_result(alternative), SymTuple(self.kind, tuple(parts)))
+        all_signals = SymCollection(self.form.signals_kind, (signals,))
+        parts = tuple(all_signals if i is None else values[i] for i in self.form.arguments)
+        return Branch((alternative,), self.has_result(alternative), SymTuple(self.form.kind, parts))
 
 
 def _require_valid(condition: Term, text: str) -> None:
@@ -105,41 +151,57 @@ def _require_valid(condition: Term, text: str) -> None:
 
 def result_symbols(*values: Value) -> set[Symbol]:
     """Return the functions in these values that stand for the results of a recursive call."""
-    symbols = symbols_in(sym.tuple_of(*values))
-    return {s for s in symbols if s.name.startswith(PREFIX) and s.name.split()[2].startswith("result")}
+    return {symbol for symbol in symbols_in(sym.tuple_of(*values)) if symbol.role == RESULT}
 
 
-class CallSite:
-    """Splits a step (`bound`, `guard`, `packets`) that transmits a recursive call's signals into that call and the
-    rest. `called` says when the call is made; the attributes `bound`, `guard` and `packets` describe the rest."""
-
-    def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
-        found = list(sym.branches(packets))
-        call, *others = (b for b in found if sym.is_a(b.item, object))
-        self.recursion: Recursion = call.item.items[0]
-        self.alternative, self.args = call.item.items[1], sym.tuple_of(*call.item.items[2:])
-        marker = self.recursion.has_signal(self.alternative, call.bound[-1]) if call.bound else None
-        self.called = smt.and_(*(x for x in smt.conjuncts(call.test) if x is not marker))
-        has_result = self.recursion.has_result(self.alternative)
-        self.guard = smt.and_(*(x for x in smt.conjuncts(guard) if x is not has_result))
-        self.bound = tuple(x for x in bound if x is not self.alternative)
-        self.packets = SymCollection(tuple, tuple(b for b in found if b is not call))
-        is_whole = len(call.bound) == 1 and marker in smt.conjuncts(call.test) and call.bound[0] not in self.called.free
-        if others or not is_whole or result_symbols(self.called, self.guard, self.args):
-            raise Unsupported("the step depends on the results of a recursive function in another way", STORE_ADVICE)
-        self.unchanged = self.recursion.define_cells(self.args, "result", smt.variable("axis0", INT))
-
-    def without_call(self, value: Value) -> Value:
-        """Return the value for the case that the call performs no iteration."""
-        reads = (read for term in sym.terms_of(value) for read in smt.find_applications(term, self.unchanged))
-        if any(read.args[0] is not self.alternative for read in reads):
-            raise Unsupported("several results of a recursive function are combined", STORE_ADVICE)
-        return sym.map_terms(value, lambda term: smt.expand(term, self.unchanged))
+def _is_placeholder(branch: Branch) -> bool:
+    return sym.is_a(branch.item, object)
 
 
 def has_call(packets: Value) -> bool:
     """Return whether the signals of a recursive call are among the packets."""
-    return any(sym.is_a(b.item, object) for b in sym.branches(packets))
+    return any(map(_is_placeholder, sym.branches(packets)))
+
+
+def _without_conjunct(formula: Term, part: Term) -> Term:
+    return smt.and_(*(other for other in smt.conjuncts(formula) if other is not part))
+
+
+class CallSite:
+    """Splits a step that transmits the signals of a recursive call into that call and the rest.
+
+    The call has the changing arguments `args`, and is made if `called` holds; the step uses its result `alternative`.
+    The attributes `bound`, `guard` and `packets` describe the step without it. Raises Unsupported unless the step
+    transmits all signals of one result, and its conditions read no result.
+    """
+
+    def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
+        error = Unsupported("the step depends on the results of a recursive function in another way", STORE_ADVICE)
+        branches = list(sym.branches(packets))
+        call, *other_calls = filter(_is_placeholder, branches)
+        if other_calls or len(call.bound) != 1:
+            raise error
+        (position,), (recursion, self.alternative, *args) = call.bound, call.item.items
+        self.recursion: Recursion = recursion
+        self.args = sym.tuple_of(*args)
+        is_signal = self.recursion.has_signal(self.alternative, position)
+        self.called = _without_conjunct(call.test, is_signal)
+        self.guard = _without_conjunct(guard, self.recursion.has_result(self.alternative))
+        self.bound = tuple(x for x in bound if x is not self.alternative)
+        self.packets = SymCollection(tuple, tuple(branch for branch in branches if branch is not call))
+        transmits_all = is_signal in smt.conjuncts(call.test) and position not in self.called.free
+        if not transmits_all or result_symbols(self.called, self.guard, self.args):
+            raise error
+        self.unchanged = self.recursion.define_results(self.args)
+        """Defines the results as they are after no iteration."""
+
+    def without_call(self, value: Value) -> Value:
+        """Return the value for the case that the call performs no iteration."""
+        reads = (read for term in sym.terms_of(value) for read in smt.find_applications(term, self.unchanged))
+        alternatives = {alternative for alternative, *_ in (read.args for read in reads)}
+        if not alternatives <= {self.alternative}:
+            raise Unsupported("several results of a recursive function are combined", STORE_ADVICE)
+        return sym.map_terms(value, lambda term: smt.expand(term, self.unchanged))
 
 
 def are_equal(a: Value, b: Value) -> bool:
@@ -150,81 +212,112 @@ def are_equal(a: Value, b: Value) -> bool:
         return False
 
 
-def _is_idle(iteration: Value, arguments: Value) -> bool:
+def _is_idle(iteration: Iteration, arguments: Value) -> bool:
     """Return whether an iteration emits no signal and changes no argument."""
-    values, signals = iteration.items
-    return sym.to_bool(signals) is smt.FALSE and are_equal(values, arguments)
+    return sym.to_bool(iteration.signals) is smt.FALSE and are_equal(iteration.arguments, arguments)
 
 
-def infer_sources(recursion: Recursion, results: list[Branch], arguments: dict[int, Value]) -> list[int | type]:
-    """Infer what each part of a result is, from the base cases. `extract_iteration` verifies the inference."""
-    for result in (b.item for b in results if isinstance(b.item, SymTuple)):
-        found: list[int | type] = []
-        for part in result.items:
-            if sym.is_a(part, tuple, list) and all(sym.is_a(b.item, Signal) for b in sym.branches(part)):
-                found.append(part.kind)
-            else:
-                found += [i for i, x in arguments.items() if i not in found and symbols_in(x) & symbols_in(part)][:1]
-        if len(found) == len(result.items) == len(arguments) + 1 and arguments.keys() <= set(found):
-            recursion.kind = result.kind
-            return found
+def _has_only_signals(value: Value) -> bool:
+    return all(sym.is_a(branch.item, Signal) for branch in sym.branches(value))
+
+
+def infer_form(results: list[Branch], arguments: dict[int, Value]) -> ResultForm:
+    """Guess the form of the results from the base cases; `extract_iteration` verifies it. Raises Unsupported.
+
+    `arguments` has an arbitrary value for each changing argument, by position.
+    """
+    for result in results:
+        if isinstance(result.item, SymTuple) and (form := _guess_form(result.item, arguments)):
+            return form
     raise Unsupported("the result of this recursive function is not understood", FORM_ADVICE)
 
 
-def extract_iteration(recursion: Recursion, result: Branch) -> Branch:
+def _guess_form(result: SymTuple, arguments: dict[int, Value]) -> ResultForm | None:
+    """Return the form of a result that has one field of signals, and one for each changing argument; else None."""
+    positions: list[int | None] = []
+    signals_kinds = []
+    for part in result.items:
+        if sym.is_a(part, tuple, list) and _has_only_signals(part):
+            positions.append(None)
+            signals_kinds.append(part.kind)
+            continue
+        # A base case hands its arguments back, so a field is taken for the first unused argument that it mentions.
+        mentioned = [i for i, value in arguments.items() if i not in positions and symbols_in(value) & symbols_in(part)]
+        if not mentioned:
+            return None
+        positions.append(mentioned[0])
+    if len(signals_kinds) != 1 or not arguments.keys() <= set(positions):
+        return None
+    return ResultForm(result.kind, positions, signals_kinds[0])
+
+
+def extract_iteration(recursion: Recursion, result: Branch) -> Iteration:
     """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call."""
-    bound, test, item, _ = result
+    form, shape, (bound, test, item, _) = recursion.form, recursion.shape, result
+    assert form is not None
     what = "this recursive function changes the result of its inner call, or its results differ in form"
     error = Unsupported(what, FORM_ADVICE)
-    if not isinstance(item, SymTuple) or (item.kind, len(item.items)) != (recursion.kind, len(recursion.sources)):
+    if not isinstance(item, SymTuple) or item.kind is not form.kind or len(item.items) != len(form.arguments):
         raise error
-    parts = dict(zip(recursion.sources, item.items, strict=True))
-    values = sym.tuple_of(*(parts.pop(i) for i in recursion.carried))
-    ((kind, signals),) = parts.items()
-    shape = recursion.shape
-    if not sym.is_a(signals, kind) or shapes.join(shape, shapes.infer_shape(values, PROCESS_CONSTANTS)) != shape:
+    by_argument = dict(zip(form.arguments, item.items, strict=True))
+    values, signals = sym.tuple_of(*(by_argument[i] for i in recursion.carried)), by_argument[None]
+    if not sym.is_a(signals, form.signals_kind):
         raise error
-    if has_call(signals):
+    if shapes.join(shape, shapes.infer_shape(values, PROCESS_CONSTANTS)) != shape:
+        raise error
+    if has_call(signals):  # the values must be those of the inner call, wherever it is made
         site = CallSite(bound, test, signals)
         expected = sym.merge(site.called, recursion.result_values(site.alternative), site.without_call(values))
         if not are_equal(values, expected):
             raise error
         bound, test, values, signals = site.bound, site.guard, site.without_call(values), site.packets
-    if result_symbols(test, values, signals) or not all(sym.is_a(b.item, Signal) for b in sym.branches(signals)):
+    if result_symbols(test, values, signals) or not _has_only_signals(signals):
         raise error
-    return Branch(bound, test, sym.tuple_of(values, replace(signals, kind=tuple)))
+    return Iteration(bound, test, values, replace(signals, kind=tuple))
 
 
 def find_result_fields(site: CallSite, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
-    """Map each function of the arguments to the state function that stores its result; None if it has other uses."""
+    """Map each function of the arguments to the state function that stores its result; None if it has other uses.
+
+    `after` defines the functions of the state after the move.
+    """
     fields: dict[Symbol, Symbol] = {}
-    for argument, result in zip(site.recursion.define_cells(site.args), site.unchanged, strict=True):
-        readers = [s for s, value in after.items() if result in value.symbols]
-        if len(readers) != 1 or readers[0][1:] != argument[1:] or readers[0] in fields.values():
+    for argument, result in zip(site.recursion.define_arguments(site.args), site.unchanged, strict=True):
+        readers = [symbol for symbol, value in after.items() if result in value.symbols]
+        if len(readers) != 1:
             return None
-        fields[argument], value = readers[0], after[readers[0]]
-        expected = smt.ite(site.called, result(site.alternative, *argument.axes), site.without_call(value))
-        if not is_valid(smt.eq(value, expected)):
+        (stored,) = readers
+        if stored.takes != argument.takes or stored.sort != argument.sort or stored in fields.values():
             return None
+        expected = smt.ite(site.called, result(site.alternative, *argument.axes), site.without_call(after[stored]))
+        if not is_valid(smt.eq(after[stored], expected)):
+            return None
+        fields[argument] = stored
     return None if result_symbols(site.packets, move.delivered) else fields
 
 
 def find_argument_fields(site: CallSite, move: Move, heads: list[Term], state: set[Symbol]) -> dict[Symbol, Symbol]:
-    """Map each function of the arguments to the state function that it equals. The move must not read that again."""
-    given = site.recursion.define_cells(site.args)
-    fields = {s: x.data for s, x in given.items() if x.data in state and x.args == s.axes}
+    """Map each function of the arguments to the function of the `state` that it equals. Raises Unsupported.
+
+    Neither the move nor its choices of queue `heads` may read these fields: the iterations before it change them.
+    """
+    given = site.recursion.define_arguments(site.args)
+    fields = {
+        symbol: value.data for symbol, value in given.items() if value.data in state and value.args == symbol.axes
+    }
     read = symbols_in(sym.tuple_of(site.guard, move.state, site.packets, move.delivered, *heads))
-    if site.called is not smt.TRUE or len(set(fields.values()) - read) != len(given):
+    unread_fields = set(fields.values()) - read
+    if site.called is not smt.TRUE or len(unread_fields) != len(given):
         raise Unsupported("the method changes both the arguments and the results of a recursive function", STORE_ADVICE)
     return fields
 
 
-RECURSION_AFTER, RECURSION_BEFORE = "the recursion after a step", "the recursion before a step"
-_serial = count()
-
-
 class _RecursionDetected(Exception):
-    """A function calls itself, and the form of its result is not known yet."""
+    """The `function` calls itself, and the form of its result is not known yet."""
+
+    def __init__(self, function: FunctionType) -> None:
+        super().__init__()
+        self.function = function
 
 
 class RecursionInterpreter(MethodInterpreter):
@@ -232,56 +325,64 @@ class RecursionInterpreter(MethodInterpreter):
 
     def __init__(self, load: str, location: tuple[str, int]) -> None:
         super().__init__(load, location)
-        self._active: list[FunctionType] = []
-        self._current_recursion: Recursion | None = None
-        self._inner: dict[Recursion, RecursionInterpreter] = {}
-        self._plain_calls = 0
+        self._active: list[FunctionType] = []  # the running functions that mention their own names
+        self._current_recursion: Recursion | None = None  # set if this interpreter runs a function for `_analyse`
+        self._inner: dict[Recursion, RecursionInterpreter] = {}  # the interpreter that has analysed each call
+        self._plain_calls = 0  # the calls of recursive functions that are no generators
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
-        if not isinstance(function, FunctionType) or function.__name__ not in function.__code__.co_names:
+        mentions_itself = isinstance(function, FunctionType) and function.__name__ in function.__code__.co_names
+        if not mentions_itself:
             return super().call(function, args, keywords)
-        current = self._current_recursion
         if function in self._active:
-            if current and current.function is function:
-                if keywords or len(args) != len(current.args):
-                    raise Unsupported("a function calls itself with other parameters", "give all arguments by position")
-                current.record_inner_call(args)
-                if current.sources:
-                    return self._arbitrary_result(current, args)
-            raise _RecursionDetected(function)
-        writes, sites = len(self.heap.writes), self.heap.count
-        saved = len(self.obligations), dict(self.choices.made if self.choices else {})
+            return self._call_inner(function, args, keywords)
+        # Try an ordinary call first: the name may be that of an attribute, or in a branch that is not reached.
+        first_write, first_site, first_obligation = len(self.heap.writes), self.heap.count, len(self.obligations)
+        chosen_heads = dict(self.choices.made) if self.choices else {}
         self._active.append(function)
         try:
             return super().call(function, args, keywords)
-        except _RecursionDetected as error:
-            if current or keywords or error.args[0] is not function:
+        except _RecursionDetected as detected:
+            if self._current_recursion or keywords or detected.function is not function:
                 raise Unsupported("recursive calls are nested, or have keywords", FORM_ADVICE) from None
         finally:
             self._active.pop()
-        if self.heap.written_since(writes, sites) or find_sites(*args):
+        if self.heap.written_since(first_write, first_site) or find_sites(*args):
             raise Unsupported("a recursive function gets or changes a mutable object", "pass tuples, or use a loop")
-        del self.obligations[saved[0] :]
+        del self.obligations[first_obligation:]  # the attempt must leave no trace
         if self.choices:
-            self.choices.made = saved[1]
-        recursion = Recursion(function, args, f"{PREFIX} {next(_serial)}")
+            self.choices.made = chosen_heads
+        recursion = Recursion(function, args)
         with locate_errors(source_location(function)):
             self._inner[recursion] = self._analyse(recursion)
         return self._arbitrary_result(recursion, args)
 
+    def _call_inner(self, function: FunctionType, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate the call of a function by itself. Raises _RecursionDetected until its result has a known form."""
+        recursion = self._current_recursion
+        if recursion and recursion.function is function:
+            if keywords or len(args) != len(recursion.args):
+                raise Unsupported("a function calls itself with other parameters", "give all arguments by position")
+            recursion.record_inner_call(args)
+            if recursion.form:
+                return self._arbitrary_result(recursion, args)
+        raise _RecursionDetected(function)
+
     def execute(self, node: ast.stmt) -> Flow:
-        """Execute one statement. While a recursive function's result is being inferred, its inner call ends a path."""
+        """Execute one statement. While the form of a result is unknown, an inner call ends its path, which leaves the
+        base cases."""
         try:
             return super().execute(self._hoist_iterable(node) if isinstance(node, ast.For) else node)
-        except _RecursionDetected as error:
-            if not self._current_recursion or error.args[0] is not self._current_recursion.function:
+        except _RecursionDetected as detected:
+            if not self._current_recursion or detected.function is not self._current_recursion.function:
                 raise
-            return smt.FALSE, []
+            return Flow(smt.FALSE, [])
 
     def _hoist_iterable(self, loop: ast.For) -> ast.For:
         """Evaluate `for x in f(M)` before the loop if the body assigns to M: the call has got its value already."""
         scope, call, assigned = self.scope, loop.iter, set(scopes.assigned_names([loop]))
+        # That is safe only if the function cannot see the assignment: by a closure, or through a mutable object.
         simple = (ast.Name, ast.Constant)
         if not isinstance(call, ast.Call) or call.keywords or not all(type(x) in simple for x in call.args):
             return loop
@@ -307,36 +408,46 @@ class RecursionInterpreter(MethodInterpreter):
 
     def _analyse(self, recursion: Recursion) -> RecursionInterpreter:
         """Infer the form of the function's result and its iterations; return the interpreter with their obligations."""
-        for _ in range(8):
-            before, run = dict(recursion.carried), RecursionInterpreter(self.load, source_location(recursion.function))
-            arguments = shapes.arbitrary_value(recursion.shape, f"{recursion.name} argument").items
-            by_index = dict(zip(before, arguments, strict=True))
-            run._current_recursion, run.choices = recursion, HeadChoices([ME])
-            result = run.call(recursion.function, [by_index.get(i, x) for i, x in enumerate(recursion.args)], {})
-            recursion.is_generator = isinstance(result, OneShotIterator)
-            results = list(sym.branches(run.iterate(result) if recursion.is_generator else sym.tuple_of(result)))
-            if before == recursion.carried and recursion.sources:
-                iterations = [extract_iteration(recursion, one) for one in results]
-                run.require(smt.or_(*(smt.exists(b.bound, b.test) for b in iterations)), "the function gives a result")
-                idle = sym.tuple_of(*by_index.values())
-                recursion.iterations = [b for b in iterations if not _is_idle(b.item, idle)]
+        for _ in range(MAX_ROUNDS):
+            known_shapes = dict(recursion.carried)
+            arbitrary = shapes.arbitrary_value(recursion.shape, recursion.path(ARGUMENT))
+            arguments = dict(zip(known_shapes, arbitrary.items, strict=True))
+            run = RecursionInterpreter(self.load, source_location(recursion.function))
+            results = run._find_results(recursion, arguments)
+            if recursion.carried != known_shapes:  # an inner call has changed more, so start again
+                recursion.form = None
+            elif recursion.form is None:
+                recursion.form = infer_form(results, arguments)
+            else:
+                iterations = [extract_iteration(recursion, result) for result in results]
+                has_result = smt.or_(*(smt.exists(one.bound, one.test) for one in iterations))
+                run.require(has_result, "the function gives a result")
+                recursion.iterations = [one for one in iterations if not _is_idle(one, arbitrary)]
                 return run
-            recursion.sources = infer_sources(recursion, results, by_index) if before == recursion.carried else []
         raise Unsupported("an argument grows deeper with each call", shapes.STORABLE_ADVICE)
+
+    def _find_results(self, recursion: Recursion, changed: dict[int, Value]) -> list[Branch]:
+        """Execute the function, with these values for its changing arguments and without its inner calls."""
+        self._current_recursion, self.choices = recursion, HeadChoices([ME])
+        result = self.call(recursion.function, [changed.get(i, given) for i, given in enumerate(recursion.args)], {})
+        recursion.is_generator = isinstance(result, OneShotIterator)
+        return list(sym.branches(self.iterate(result) if recursion.is_generator else sym.tuple_of(result)))
 
     def split(self, handler: Handler, protocol: SymbolicProtocol) -> list[tuple[Handler, MethodInterpreter]]:
         """Return the handler without the recursive calls, and a handler with the iterations of each call."""
         parts: list[tuple[Handler, MethodInterpreter]] = [(handler, self)]
-        for i, move in enumerate(handler.moves if self._inner else ()):
+        if not self._inner:
+            return parts
+        for i, move in enumerate(handler.moves):
             if has_call(move.packets):
                 site = CallSite(move.bound, move.guard, move.packets)
                 shape = shapes.join(protocol.state, shapes.infer_shape(move.state, PROCESS_CONSTANTS))
                 parts.append(self._build_iteration_handler(site, move, shape))
-                effects = map(site.without_call, (move.state, site.packets, move.delivered))
-                handler.moves[i] = move = Move(site.bound, site.guard, *effects)
+                state, packets, delivered = map(site.without_call, (move.state, site.packets, move.delivered))
+                handler.moves[i] = move = Move(site.bound, site.guard, state, packets, delivered)
             if result_symbols(move.guard, move.state, move.packets, move.delivered):
                 raise Unsupported("the results of a recursive function are used without its signals", STORE_ADVICE)
-        for _, run in parts if self._inner else ():
+        for _, run in parts:
             if result_symbols(*_head_constraints(run), *(one.formula for one in run.obligations)):
                 raise Unsupported("the code after a recursive call may raise an error", STORE_ADVICE)
         return parts
@@ -347,34 +458,40 @@ class RecursionInterpreter(MethodInterpreter):
         """Build the handler with one move per iteration, with the function's arguments replaced by state fields."""
         recursion, inner = site.recursion, self._inner[site.recursion]
         after = {x.symbol: x.value for x in shapes.to_cells(shape, move.state, STATE, lambda *_: None)}
-        name, fields = RECURSION_AFTER, find_result_fields(site, move, after)
-        readable = {s for s, value in after.items() if value is s(*s.axes)}
-        if fields is None:
-            name, fields = RECURSION_BEFORE, find_argument_fields(site, move, _head_constraints(self), set(after))
-            readable = after.keys() - fields.values()
-        run = MethodInterpreter(self.load, inner.location)
-        foreign = {x for term in sym.terms_of(sym.tuple_of(*recursion.args)) for x in term.free} - {ME}
-        assert inner.choices and run.choices
-
-        def on_state(term: Term) -> Term:
-            unreadable = term.symbols - readable
-            outer = any(s.name.partition(".")[0] in (STATE, CONTROL, SIGNAL) or s == DEST for s in unreadable)
-            if outer or term.free.keys() & foreign:
-                what = "the recursive function reads a value that is not in the state"
-                raise Unsupported(what, "pass it the new state")
-            return smt.expand(term, {s: home(*home.axes) for s, home in fields.items()})
+        if (fields := find_result_fields(site, move, after)) is not None:
+            # The function has read the state before the move, so later iterations may read only what that keeps.
+            name, readable = RECURSION_AFTER, {s for s, value in after.items() if value is s(*s.axes)}
+        else:
+            fields = find_argument_fields(site, move, _head_constraints(self), set(after))
+            name, readable = RECURSION_BEFORE, after.keys() - fields.values()
+        of_caller = {x for term in sym.terms_of(sym.tuple_of(*recursion.args)) for x in term.free} - {ME}
+        in_state = partial(_restate_in_state, fields=fields, readable=readable, of_caller=of_caller)
 
         handler = Handler(name, None, inner.location)
-        for bound, test, item, _ in recursion.iterations:
-            values, signals = sym.map_terms(item, on_state).items
-            changes = {fields[s]: value for s, value in recursion.define_cells(values).items()}
+        for iteration in recursion.iterations:
+            arguments, signals = (sym.map_terms(part, in_state) for part in (iteration.arguments, iteration.signals))
+            changes = {fields[symbol]: value for symbol, value in recursion.define_arguments(arguments).items()}
             state = sym.map_terms(shapes.arbitrary_value(shape, STATE), partial(smt.expand, definitions=changes))
-            handler.moves.append(Move(bound, on_state(test), state, signals))
-        run.obligations = [one._replace(formula=on_state(one.formula)) for one in inner.obligations]
-        for key, one in inner.choices.made.items():
-            branch = one.branch._replace(test=on_state(one.branch.test))
-            run.choices.made[key] = one._replace(formula=on_state(one.formula), branch=branch)
+            handler.moves.append(Move(iteration.bound, in_state(iteration.test), state, signals))
+        run = MethodInterpreter(self.load, inner.location)
+        run.obligations = [one._replace(formula=in_state(one.formula)) for one in inner.obligations]
+        assert inner.choices and run.choices
+        for key, choice in inner.choices.made.items():
+            branch = choice.branch._replace(test=in_state(choice.branch.test))
+            run.choices.made[key] = choice._replace(formula=in_state(choice.formula), branch=branch)
         return handler, run
+
+
+def _restate_in_state(term: Term, fields: dict[Symbol, Symbol], readable: set[Symbol], of_caller: set[Term]) -> Term:
+    """Replace the arguments in a term of an iteration by the `fields` of the state that hold them.
+
+    An iteration is a step of its own, without a packet or a message. So this raises Unsupported if the term reads
+    those, a function of the state that is not `readable`, or one of the variables `of_caller`.
+    """
+    reads_input = any(symbol.role in (STATE, CONTROL, SIGNAL) or symbol == DEST for symbol in term.symbols - readable)
+    if reads_input or not of_caller.isdisjoint(term.free):
+        raise Unsupported("the recursive function reads a value that is not in the state", "pass it the new state")
+    return smt.expand(term, {argument: stored(*stored.axes) for argument, stored in fields.items()})
 
 
 def _head_constraints(run: MethodInterpreter) -> list[Term]:

@@ -187,7 +187,7 @@ def mutable_depth(value: Value) -> int:
     if not isinstance(value, SymTuple | SymCollection):
         return 99 if isinstance(value, Transient | sym.TruthOnly | sym.Unreadable) else 0
     items = value.items if isinstance(value, SymTuple) else [b.item for b in value.branches]
-    inner = max((mutable_depth(item.items[1] if value.kind is dict else item) for item in items), default=0)
+    inner = max((mutable_depth(sym.value_of(item) if value.kind is dict else item) for item in items), default=0)
     return inner + 1 if inner or sym.is_mutable(value) or value.kind in (object, sym.Mixed, sym.Keys) else 0
 
 

@@ -158,8 +158,8 @@ def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     if value is None or isinstance(value, str) or value in fixed:
         return Fixed(value)
     if isinstance(value, Term):
-        process = smt.as_process(value)
-        return Scalar(PROCESS, process[1]) if process else Scalar(value.sort)
+        number = smt.as_process(value)
+        return Scalar(PROCESS, number.offset) if number else Scalar(value.sort)
     if isinstance(value, sym.Maybe):
         return _make_optional(infer_shape(value.value))
     if isinstance(value, SymString):
@@ -233,31 +233,61 @@ def join(a: Shape | None, b: Shape) -> Shape:
     """Return a shape that covers the values of both. Raises Unsupported if there is none."""
     if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
         return a or b
-    a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))
+    a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))  # a number that is not fixed after all
     if Fixed(None) in (a, b):
         return _make_optional(b if a == Fixed(None) else a)
-    if any(isinstance(s, Fields) and s.kind is sym.Maybe for s in (a, b)):
-        return _make_optional(join(_make_optional(a).parts[1], _make_optional(b).parts[1]))
+    if _is_maybe(a) or _is_maybe(b):
+        return _make_optional(join(_without_none(a), _without_none(b)))
+    return _join_strings(a, b) or _join_part_by_part(a, b) or _join_collections(a, b)
+
+
+def _is_maybe(shape: Shape) -> bool:
+    return isinstance(shape, Fields) and shape.kind is sym.Maybe
+
+
+def _without_none(shape: Shape) -> Shape:
+    """Return the shape of an optional value in the case that it is there."""
+    _, present = _make_optional(shape).parts
+    return present
+
+
+def _join_strings(a: Shape, b: Shape) -> Shape | None:
+    """Return the shape of a string that may be any word of either; None unless both are strings."""
     texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
-    if all(isinstance(text, str | Words) for text in texts):
-        return Fields(Words(words := possible_words(*texts)), (Scalar(BOOL),) * (len(words) - 1))
+    if not all(isinstance(text, str | Words) for text in texts):
+        return None
+    words = possible_words(*texts)
+    return Fields(Words(words), (Scalar(BOOL),) * (len(words) - 1))  # the last word needs no test
+
+
+def _join_part_by_part(a: Shape, b: Shape) -> Shape | None:
+    """Join two numbers, two vectors, or two records of one class and length; return None for other shapes."""
     if isinstance(a, Scalar) and isinstance(b, Scalar) and {a.sort, b.sort} <= {INT, PROCESS}:
         return a if a == b else Scalar(INT)
     if isinstance(a, Fields) and isinstance(b, Fields) and a.kind is b.kind and len(a.parts) == len(b.parts):
         return Fields(a.kind, tuple(map(join, a.parts, b.parts)))
     if isinstance(a, Vector) and isinstance(b, Vector) and a.kind is b.kind:
         return Vector(a.kind, join(a.item, b.item))
+    return None
+
+
+def _join_collections(a: Shape, b: Shape) -> Shape:
+    """Join two collections of one class. Sequences of different lengths make a queue. Raises Unsupported for others."""
     if (kind := sequence_class(a)) and kind is sequence_class(b):
         if Fields(kind, ()) in (a, b) and any(isinstance(s, Entries) and s.kind is sorted for s in (a, b)):
-            return a if isinstance(a, Entries) else b
-        a, b = (
-            Entries(tuple, reduce(join, s.parts) if s.parts else None, _variant(kind)) if isinstance(s, Fields) else s
-            for s in (a, b)
-        )
+            return a if isinstance(a, Entries) else b  # an empty sequence is sorted too
+        a, b = _as_queue(a), _as_queue(b)
     if isinstance(a, Entries) and isinstance(b, Entries) and (a.kind, a.variant) == (b.kind, b.variant):
         return a if b.item is None else replace(a, item=join(a.item, b.item))
     first, second = (sym.describe(arbitrary_value(s, "")) for s in (a, b))
     raise Unsupported(f"a stored value is {first} at one time and {second} at another", STORABLE_ADVICE)
+
+
+def _as_queue(sequence: Shape) -> Shape:
+    """Let the shape of a sequence forget its length."""
+    if not isinstance(sequence, Fields):
+        return sequence
+    return Entries(tuple, reduce(join, sequence.parts) if sequence.parts else None, _variant(sequence.kind))
 
 
 def has_queue(shape: Shape | None) -> bool:
@@ -382,14 +412,15 @@ def to_cells(
         if value is None:
             value = {BOOL: smt.FALSE, INT: smt.ZERO, PROCESS: smt.variable("me", PROCESS)}[shape.sort]
         elif shape.sort == PROCESS:
-            process = smt.as_process(value)
-            assert process is not None and process[1] == shape.offset
-            value = process[0]
+            number = smt.as_process(value)
+            assert number is not None and number.offset == shape.offset
+            value = number.process
         yield Cell(_apply_symbol(path, at, shape.sort).data, value, present)
     elif isinstance(shape, Fields) and shape.kind is sym.Maybe:
         has, value = sym.split_optional(value)
         yield Cell(_apply_symbol(f"{path}.test", at, BOOL).data, has, present)
-        given, blank = (to_cells(shape.parts[1], x, f"{path}.value", require, at, present) for x in (value, None))
+        _, inner = shape.parts
+        given, blank = (to_cells(inner, x, f"{path}.value", require, at, present) for x in (value, None))
         for a, b in zip(given, blank, strict=True):
             yield Cell(a.symbol, smt.ite(has, a.value, b.value), a.present)
     elif isinstance(shape, Fields):
@@ -427,10 +458,9 @@ def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
     half = len(ahead.takes) // 2
     firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
     cases = [
-        smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, order))
+        smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, smt.TRUE if i < j else a.is_ahead_of(b)))
         for i, a in enumerate(firsts)
-        for j, b in enumerate(seconds[i:])
-        for order in [smt.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else smt.FALSE]
+        for j, b in enumerate(seconds[i:], i)
     ]
     return Cell(ahead, smt.or_(*cases), smt.TRUE)
 

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from contextlib import nullcontext, suppress
 from inspect import Parameter, Signature
 from types import FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..smt import terms as smt
 from ..smt.solver import is_valid
@@ -29,11 +29,17 @@ from .scopes import YIELDED, BoundMethod, Closure, Definition, Exit, Scope, Star
 from .sources import rewrite_as_loop
 from .values import Unsupported, Value
 
-Flow = tuple[Term, list[Exit]]
-"""The condition under which a block runs to its end, and its early exits."""
+
+class Flow(NamedTuple):
+    """How a block ends: the condition under which it runs to its end, and its early exits."""
+
+    falls_through: Term
+    exits: list[Exit]
+
+
 MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
 ONE_ITERATION = "the `while` loop ends after one turn"
-FALLS_THROUGH: Flow = (smt.TRUE, [])
+FALLS_THROUGH = Flow(smt.TRUE, [])
 
 
 class Statements(Expressions):
@@ -61,7 +67,8 @@ class Statements(Expressions):
         if function is scopes.require_unchanged:
             return scopes.require_unchanged(*args)
         if function is scopes.hide_field:
-            return self.hide_field(args[0], args[1], args[2] is smt.TRUE)
+            record, field, is_hidden = args
+            return self.hide_field(record, field, is_hidden is smt.TRUE)
         if function is scopes.require_one_name:
             holders = [x for n, x in self.scope.variables.items() if n not in self.heap.sites]
             return scopes.require_one_name(args[0], list(map(self.resolve, holders)))
@@ -81,20 +88,11 @@ class Statements(Expressions):
         """Execute a function body in a new scope, and merge the values of all its `return` statements into one."""
         body = node.body if isinstance(node.body, list) else [ast.copy_location(ast.Return(node.body), node)]
         all_nodes = [n for statement in body for n in ast.walk(statement)]
-        for n in all_nodes:
-            if isinstance(n, ast.Global | ast.Nonlocal):
-                error = Unsupported(f"`{ast.unparse(n)}` is used", "pass values as arguments and results")
-                raise error.at((function.__code__.co_filename, n.lineno))
-        if self._calls.count(node) >= MAX_RECURSIVE_CALLS:  # the formulas may double in size with each call
-            what = f"a function calls itself {MAX_RECURSIVE_CALLS} times or more"
-            raise Unsupported(what, "write it without recursion")
-        if len(self._calls) >= MAX_CALL_DEPTH:
-            raise Unsupported(f"calls are nested more than {MAX_CALL_DEPTH} deep", "write it without recursion")
+        self._require_callable(node, all_nodes, function.__code__.co_filename)
         caller = self.scope if self._calls or self.is_nested else None
         if caller:
-            variables = {name: self.track(value) for name, value in parameters.items()} | self.heap.slots_in(
-                caller.memory
-            )
+            variables = {name: self.track(value) for name, value in parameters.items()}
+            variables |= self.heap.slots_in(caller.memory)
         else:
             variables = {name: x if find_sites(x) else as_constant(x) for name, x in parameters.items()} | self._inputs
         scope = Scope(function, variables, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
@@ -115,7 +113,7 @@ class Statements(Expressions):
                     raise Unsupported("the function always raises an error", "let it return a value")
                 result = sym.merge_cases([(one.test, one.value) for one in exits])
                 is_ambiguous = len(exits) > 1 and isinstance(result, sym.Transient)
-                if any(isinstance(x, Closure) for x in components(result)) or (is_ambiguous):
+                if any(isinstance(x, Closure) for x in components(result)) or is_ambiguous:
                     raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
                 self.merge_branches([(one.test, self.heap.slots_in(one.variables)) for one in exits if caller])
                 slots, scope.variables = scope.variables, {}  # a local function must not read them later
@@ -126,6 +124,18 @@ class Statements(Expressions):
             self._calls.pop()
             self.heap.yielded = yielded
 
+    def _require_callable(self, definition: Definition, nodes: Sequence[ast.AST], file: str) -> None:
+        """Raise Unsupported if the function, whose body has these nodes, assigns outer variables or nests too deep."""
+        for node in nodes:
+            if isinstance(node, ast.Global | ast.Nonlocal):
+                error = Unsupported(f"`{ast.unparse(node)}` is used", "pass values as arguments and results")
+                raise error.at((file, node.lineno))
+        if self._calls.count(definition) >= MAX_RECURSIVE_CALLS:  # the formulas may double in size with each call
+            what = f"a function calls itself {MAX_RECURSIVE_CALLS} times or more"
+            raise Unsupported(what, "write it without recursion")
+        if len(self._calls) >= MAX_CALL_DEPTH:
+            raise Unsupported(f"calls are nested more than {MAX_CALL_DEPTH} deep", "write it without recursion")
+
     def execute_block(self, statements: Sequence[ast.stmt]) -> Flow:
         """Execute statements in sequence."""
         reached, exits = smt.TRUE, []
@@ -135,7 +145,7 @@ class Statements(Expressions):
                     falls_through, new_exits = self.execute(statement)
                 exits += guard_exits(reached, new_exits)
                 reached = smt.and_(reached, falls_through)
-        return reached, exits
+        return Flow(reached, exits)
 
     def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement."""
@@ -145,9 +155,9 @@ class Statements(Expressions):
             case ast.Return(source):
                 result = source and self.evaluate(source)
                 result = self.look_up_name(YIELDED) if YIELDED in self.scope.variables else result
-                return smt.FALSE, [Exit(ast.Return, smt.TRUE, dict(self.scope.variables), result)]
+                return Flow(smt.FALSE, [Exit(ast.Return, smt.TRUE, dict(self.scope.variables), result)])
             case ast.Continue() | ast.Break():
-                return smt.FALSE, [Exit(type(node), smt.TRUE, dict(self.scope.variables))]
+                return Flow(smt.FALSE, [Exit(type(node), smt.TRUE, dict(self.scope.variables))])
             case ast.If(test, yes, no):
                 return self._if(self._condition(test), yes, no)
             case ast.While(_, body, []) if self.choices and not scopes.has_jump(body):
@@ -158,7 +168,7 @@ class Statements(Expressions):
                 self.require(self.evaluate_test(test), "the assertion holds")
             case ast.Raise():
                 self.require(smt.FALSE, "the error is not raised")
-                return smt.FALSE, []
+                return Flow(smt.FALSE, [])
             case ast.FunctionDef(name=name, decorator_list=[]):
                 self.bind(name, self.make_closure(node))
             case ast.Import(aliases) | ast.ImportFrom(names=aliases, level=0):
@@ -183,8 +193,8 @@ class Statements(Expressions):
             case ast.Expr(source):
                 self._execute_expression(source)
             case _:
-                first = ast.unparse(node).splitlines()[0][:60]
-                what = f"the statement `{first}` is not understood"
+                first_line, *_ = ast.unparse(node).splitlines()
+                what = f"the statement `{first_line[:60]}` is not understood"
                 raise Unsupported(what, "use assignments, `if`, `for` and `return`")
         return FALLS_THROUGH
 
@@ -209,7 +219,7 @@ class Statements(Expressions):
         test = self._condition(node.test)
         is_entered = test is not smt.FALSE and is_valid(smt.implies(self.path, test))
         flow = self._if(smt.TRUE if is_entered else test, node.body, [])
-        if (again := smt.and_(test, flow[0])) is not smt.FALSE:
+        if (again := smt.and_(test, flow.falls_through)) is not smt.FALSE:
             with self.assuming(again):
                 self.require(smt.not_(self._condition(node.test)), ONE_ITERATION)
         for name in scopes.assigned_names([node.test]):
@@ -231,7 +241,7 @@ class Statements(Expressions):
             if falls_through is not smt.FALSE:
                 ends.append((case, scope.variables))
         self.merge_branches(ends)
-        return smt.ite(test, *reaches_end), exits
+        return Flow(smt.ite(test, *reaches_end), exits)
 
     def merge_branches(self, ends: list[tuple[Term, Variables]]) -> None:
         """Merge the variables of several branches, each given with its condition."""

@@ -169,6 +169,10 @@ class Branch(NamedTuple):
         names = {v: smt.fresh(v.sort) for v in self.bound}
         return Branch(tuple(names.values()), smt.substitute(self.test, names), substitute(self.item, names), self.ahead)
 
+    def is_ahead_of(self, twin: Branch) -> Term:
+        """Return the formula "this item provably comes before that of `twin`", the same branch with other variables."""
+        return self.ahead(*self.bound, *twin.bound) if self.ahead else FALSE
+
 
 @dataclass(frozen=True)
 class SymCollection:
@@ -255,9 +259,17 @@ def pad(first: Value, rest: SymCollection) -> SymCollection:
     return SymCollection(rest.kind, (Branch((), TRUE, first), *rest.branches), padded=True)
 
 
-def unpad(value: SymCollection) -> tuple[Value, SymCollection]:
+class Unpadded(NamedTuple):
+    """The parts of a padded sequence: the item at index 0, and the vector of the others."""
+
+    first: Value
+    rest: SymCollection
+
+
+def unpad(value: SymCollection) -> Unpadded:
     """Split a padded sequence into its first item and a vector."""
-    return value.branches[0].item, SymCollection(value.kind, value.branches[1:], vector=True)
+    first, *rest = value.branches
+    return Unpadded(first.item, SymCollection(value.kind, tuple(rest), vector=True))
 
 
 def is_padded(value: Value) -> bool:
@@ -298,6 +310,21 @@ def with_default(value: SymCollection, default: Default | None) -> SymCollection
 def tuple_of(*items: Value) -> SymTuple:
     """Build a plain tuple."""
     return SymTuple(tuple, items)
+
+
+def field_of(record: SymTuple, name: str) -> Value:
+    """Return a field of a symbolic named tuple, such as the `control` of a Packet."""
+    return record.items[record.kind._fields.index(name)]
+
+
+def key_of(entry: SymTuple) -> Value:
+    """Return the key of an item of a dict."""
+    return entry.items[0]
+
+
+def value_of(entry: SymTuple) -> Value:
+    """Return the value of an item of a dict."""
+    return entry.items[1]
 
 
 def is_vector(value: Value) -> bool:
@@ -422,7 +449,7 @@ def any_item(value: Value, test: Callable[[Value], Term]) -> Term:
 
 def contains(value: Value, item: Value) -> Term:
     """Return the formula `item in value`."""
-    return any_item(value, lambda other: equal(other.items[0] if value.kind is dict else other, item))
+    return any_item(value, lambda other: equal(key_of(other) if value.kind is dict else other, item))
 
 
 def subset(a: Value, b: Value) -> Term:
@@ -469,9 +496,13 @@ def _as_groups(a: Value, b: Value) -> list[Term]:
     return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if is_key]
 
 
+def _is_optional(value: Value) -> bool:
+    return value is None or isinstance(value, Maybe)
+
+
 def equal(a: Value, b: Value) -> Term:
     """Return the formula `a == b`."""
-    if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
+    if _is_optional(a) or _is_optional(b):
         (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
         both = FALSE if a is None or b is None else smt.and_(has_a, has_b, equal(a, b))
         return smt.or_(both, smt.and_(smt.not_(has_a), smt.not_(has_b)))
@@ -479,30 +510,41 @@ def equal(a: Value, b: Value) -> Term:
         return smt.eq(a, b) if a.sort == b.sort else smt.eq(to_int(a), to_int(b))
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return strings_equal(a, b)
+    _require_plain_equality(a, b)
+    for text, other in ((a, b), (b, a)):
+        if isinstance(text, str | SymString) and isinstance(other, Term | SymTuple | SymCollection):
+            return FALSE
+    if (formula := _sequences_equal(a, b)) is not None:
+        return formula
+    if groups := _as_groups(a, b):
+        return smt.eq(*groups)
+    if (is_a(a, *SETS) and is_a(b, *SETS)) or (is_a(a, dict) and is_a(b, dict)):
+        return smt.and_(subset(a, b), subset(b, a))
+    raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
+
+
+def _require_plain_equality(a: Value, b: Value) -> None:
+    """Raise Unsupported if `==` depends on more than the formulas know: on identity, or on keys that were only read."""
     if any(isinstance(x, SymTuple) and not compares_fields(x) for x in (a, b)):
-        raise Unsupported(
-            f"{describe(a)} is compared with {describe(b)} by identity or by __eq__", "compare their fields"
-        )
+        what = f"{describe(a)} is compared with {describe(b)} by identity or by __eq__"
+        raise Unsupported(what, "compare their fields")
     if any(isinstance(x, SymCollection) and x.default for x in (a, b)):
         raise Unsupported(f"{describe(a)} is compared with {describe(b)} as a whole", "compare them key by key")
+
+
+def _sequences_equal(a: Value, b: Value) -> Term | None:
+    """Return the formula `a == b` for sequences or records whose items can be paired; None for other values."""
     if is_padded(a) and is_padded(b):
         return equal(tuple_of(*unpad(a)), tuple_of(*unpad(b)))
-    if is_a(a, tuple, list) and is_a(b, a.kind) and SymTuple(a.kind, ()) in (a, b):
+    if is_a(a, tuple, list) and is_a(b, a.kind) and SymTuple(a.kind, ()) in (a, b):  # the other must be empty too
         return smt.not_(smt.or_(to_bool(a), to_bool(b)))
-    both_ways = ((a, b), (b, a))
-    if any(isinstance(x, str | SymString) and isinstance(y, Term | SymTuple | SymCollection) for x, y in both_ways):
-        return FALSE
     are_tuples = isinstance(a, SymTuple) and isinstance(b, SymTuple)
     if are_tuples and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
         return smt.and_(*map(equal, a.items, b.items)) if len(a.items) == len(b.items) else FALSE
     if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
         p = smt.fresh(PROCESS)
         return smt.forall([p], equal(a.at(p), b.at(p)))
-    if groups := _as_groups(a, b):
-        return smt.eq(*groups)
-    if (is_a(a, *SETS) and is_a(b, *SETS)) or (is_a(a, dict) and is_a(b, dict)):
-        return smt.and_(subset(a, b), subset(b, a))
-    raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
+    return None
 
 
 def compares_fields(record: SymTuple) -> bool:
@@ -545,32 +587,47 @@ def _merge_origins(test: Term, a: Value, b: Value) -> tuple[Origin, ...]:
 
 
 def _merge_contents(test: Term, a: Value, b: Value) -> Value:
-    if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
+    """Return the value `a if test else b`, without its origins and its default."""
+    if _is_optional(a) or _is_optional(b):
         (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
         return Maybe(smt.ite(test, has_a, has_b), b if a is None else a if b is None else merge(test, a, b))
     if isinstance(a, Term) and isinstance(b, Term) and a.sort == b.sort:
         return smt.ite(test, a, b)
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return merge_strings(test, a, b)
-    alike = isinstance(a, SymTuple) and isinstance(b, SymTuple) and a.kind is b.kind and len(a.items) == len(b.items)
-    if alike and not (a.items and is_a(a, tuple, list) and all(is_a(x, Packet, Signal) for x in a.items)):
+    if (merged := _merge_item_by_item(test, a, b)) is not None:
+        return merged
+    if (groups := _as_groups(a, b)) and a.kind is b.kind:
+        return group_members(smt.ite(test, *groups), a.kind)
+    plain = (tuple, list, *SETS)
+    if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict, deque) and is_a(b, a.kind)):
+        return _merge_as_union(test, a, b)
+    what = f"a value is {describe(a)} in one case and {describe(b)} in another"
+    raise Unsupported(what, "give it one type, such as a number")
+
+
+def _merge_item_by_item(test: Term, a: Value, b: Value) -> Value:
+    """Merge two values of one class and length; return None for others."""
+    if isinstance(a, SymTuple) and isinstance(b, SymTuple) and a.kind is b.kind and len(a.items) == len(b.items):
+        # The packets of two cases stay apart: one may be a copy and the other a signal, or a signal of another kind.
+        if a.items and is_a(a, tuple, list) and all(is_a(x, Packet, Signal) for x in a.items):
+            return None
         return SymTuple(a.kind, tuple(merge(test, x, y) for x, y in zip(a.items, b.items, strict=True)))
     if is_vector(a) and is_vector(b) and a.kind is b.kind:
         return vector(a.kind, lambda p: merge(test, a.at(p), b.at(p)))
     if is_padded(a) and is_padded(b) and a.kind is b.kind:
         return pad(*(merge(test, x, y) for x, y in zip(unpad(a), unpad(b), strict=True)))
-    if (groups := _as_groups(a, b)) and a.kind is b.kind:
-        return group_members(smt.ite(test, *groups), a.kind)
-    plain = (tuple, list, *SETS)
-    if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict, deque) and is_a(b, a.kind)):
-        union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
-        if a.kind is not b.kind:
-            as_set = all(x.kind in SETS or (isinstance(x, SymTuple) and not x.items) for x in (a, b))
-            return SymCollection(Mixed, union, iterates_as_set=as_set)
-        ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
-        return SymCollection(a.kind, union, ordered=is_ordered(a) and is_ordered(b), ascending=ascending)
-    what = f"a value is {describe(a)} in one case and {describe(b)} in another"
-    raise Unsupported(what, "give it one type, such as a number")
+    return None
+
+
+def _merge_as_union(test: Term, a: Value, b: Value) -> SymCollection:
+    """Merge two collections into one that has the items of a if the test holds, and else those of b."""
+    union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
+    if a.kind is not b.kind:
+        as_set = all(x.kind in SETS or (isinstance(x, SymTuple) and not x.items) for x in (a, b))
+        return SymCollection(Mixed, union, iterates_as_set=as_set)
+    ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
+    return SymCollection(a.kind, union, ordered=is_ordered(a) and is_ordered(b), ascending=ascending)
 
 
 class Keys:
@@ -612,8 +669,8 @@ def forget_indexes(value: Value, variables: Sequence[Term]) -> Value:
 
 def merge_cases(cases: list[tuple[Term, Value]]) -> Value:
     """Return the value of the first case whose test holds, or else that of the last."""
-    value = cases[-1][1]
-    for test, other in reversed(cases[:-1]):
+    *earlier, (_, value) = cases
+    for test, other in reversed(earlier):
         value = merge(test, other, value)
     return value
 

@@ -143,11 +143,15 @@ def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast
     """Rewrite `for p in ready: ...` followed by `buffer -= set(ready)`."""
     match loop:
         case ast.For(ast.Name(p), ast.Name(ready), _, []):
-            removal = re.fullmatch(rf"((\w+) (?:-=|= \2 -) (?:set|frozenset))\({ready}\)", after)
-            is_plain = removal and scope.is_builtin(removal[1].split()[-1]) and len({removal[2], ready, p}) == 3
-            if removal and is_plain and _is_independent_of(loop, [removal[2], ready], scope):
-                loop.body.insert(0, _parse_statement(f"{removal[1]}([{p}])", loop))
-                checks = [_call_check(scopes.require_one_name, loop, removal[2])] * ("-=" in after)
+            pattern = rf"(?P<removal>(?P<buffer>\w+) (?:-=|= (?P=buffer) -) (?P<kind>set|frozenset))\({ready}\)"
+            if not (found := re.fullmatch(pattern, after)):
+                return []
+            buffer = found["buffer"]
+            is_plain = scope.is_builtin(found["kind"]) and len({buffer, ready, p}) == 3
+            if is_plain and _is_independent_of(loop, [buffer, ready], scope):
+                loop.body.insert(0, _parse_statement(f"{found['removal']}([{p}])", loop))
+                # `-=` changes the set in place, which another name for it would now see earlier.
+                checks = [_call_check(scopes.require_one_name, loop, buffer)] if "-=" in after else []
                 return [*checks, _parse_statement(f"[*{ready}]", loop), loop]  # that refuses an iterator
     return []
 

@@ -324,7 +324,7 @@ class DefinitionWriter:
         """Estimate the number of operators in the text, where a long subterm counts as its name."""
         if term not in self._sizes:
             parts = [term.data.body] if isinstance(term.data, Binder) else term.args
-            self._sizes[term] = bool(parts) + sum(1 if self._is_long(p) else self._size(p) for p in parts)
+            self._sizes[term] = 1 + sum(1 if self._is_long(p) else self._size(p) for p in parts) if parts else 0
         return self._sizes[term]
 
     def _is_long(self, term: Term) -> bool:

@@ -157,17 +157,22 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     options = [id + letter for id, letter in loaded.readings.items()]
     options += [f"{n}={x}" for n, x in loaded.settings.items()]
     model_text = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *options]), flags=re.ASCII)
-    declaration = f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process"
-    head = [
+    title = (
         f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {model_text}.\n"
-        f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}",
-        'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
-        + '\n       /\\ Load = "unicast"' * (bounds.dests == "unicast" and not loaded.model.direct),
-        *[f"\\* {COARSER_MARKER}"] * module.is_coarser,
-        *([declaration] * bool(module.variables)),
-        *[EVENTS_VARIABLE] * loaded.model.semantic,
-        f"vars == <<{', '.join([module.base_variables, *['events'] * loaded.model.semantic, *module.variables])}>>",
-    ]
+        f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}"
+    )
+    assumption = 'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
+    if bounds.dests == "unicast" and not loaded.model.direct:
+        assumption += '\n       /\\ Load = "unicast"'
+    head, variables = [title, assumption], [module.base_variables]
+    if module.is_coarser:
+        head.append(f"\\* {COARSER_MARKER}")
+    if module.variables:
+        head.append(f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process")
+    if loaded.model.semantic:
+        head.append(EVENTS_VARIABLE)
+        variables.append("events")
+    head.append(f"vars == <<{', '.join([*variables, *module.variables])}>>")
     return "\n\n".join([*head, *(text for word, text in helpers.items() if word in body), body]) + f"\n{'=' * 79}\n"
 
 
@@ -211,7 +216,9 @@ class _DirectModule:
         yield text
 
     def definitions(self) -> Iterator[str]:
-        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit" + EVENTS_INIT * self.model.semantic
+        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit"
+        if self.model.semantic:
+            init += EVENTS_INIT
         for variable, (indexes, _, _) in self.variables.items():
             yield self._define(f"{variable}_at_start", "i", get_part(algorithm.start.state, indexes))
             init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
