@@ -17,6 +17,7 @@ from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.long_runs.coverage import LineCoverage
 from precede.checker.prover.long_runs.workloads import plan_workloads
 from precede.checker.search.dispatch import check_problem
+from precede.checker.support.errors import ModelError
 from precede.models import Joint, Model, Packet, Signal, Step
 from precede.models.bss import BSS
 
@@ -221,3 +222,65 @@ def test_only_instances_that_could_fail_are_counted(only_the_stream):
 def test_a_schedule_that_does_not_show_the_violation_gets_no_trace():
     found, calls = check_delivery(NeedsSuccessor)
     assert replace(found, schedule=found.schedule[:-1]).record_trace(calls) is None
+
+
+class Crashing(Plain):
+    def waits(self, state, packet):
+        return 1 // (packet.message.number - 50) > 1
+
+
+def test_an_exception_comes_with_the_run_to_it():
+    with pytest.raises(ModelError, match=r"ZeroDivisionError.*in a long run of 2 processes, 50 messages") as raised:
+        check_delivery(Crashing)
+    assert len(raised.value.trace.steps) == 50 + 49
+
+
+class Acknowledging(Model):
+    """Stop-and-wait. A copy carries 0, and its acknowledgement the number of the message."""
+
+    direct, load = False, "unicast"
+
+    def start(self, me, processes):
+        return False
+
+    def send(self, is_busy, message):
+        (to,) = message.dests
+        return None if is_busy else Step(True, (Packet(message.sender, to, message, 0),))
+
+    def receive(self, is_busy, packet):
+        return Step(is_busy, (Signal(packet.to, packet.sender, packet.message.number),), (packet.message,))
+
+    def signal(self, is_busy, signal):
+        return Step(False)
+
+
+def small(packet):
+    return packet.control < 60
+
+
+def below_a_trillion(packet):
+    return packet.control < 10**12
+
+
+def small_on_copies(packet):
+    return isinstance(packet, Signal) or packet.control < 60
+
+
+def about_messages(packet):
+    return packet.control < 60 and packet.message.sender == packet.sender
+
+
+def test_a_property_of_packets_is_applied_to_signals(only_the_stream):
+    problem = build_problem(Acknowledging, properties=[about_messages, small])
+    found = run_long(problem.calls, problem.properties, effort=100)
+    assert str(found.violation) == "small is false of a signal from 2 to 1" and found.runs[-1].messages == 60
+    assert (found.judged_signals, found.skipped_signals) == ({"small": 60}, {"about_messages": 60})
+
+
+@pytest.mark.sweep
+def test_a_proof_about_copies_is_not_passed_off_as_one_about_signals():
+    theorem = prove(Acknowledging, property=[below_a_trillion, small_on_copies, about_messages], sends=2, seeds=1)
+    assert theorem.result.verdicts == {
+        "CausalOrder": "proved", "below_a_trillion": "open", "small_on_copies": "proved", "about_messages": "proved",
+    }  # fmt: skip
+    assert theorem.result.only_for_copies == ["about_messages"] and theorem.properties["about_messages"].skipped

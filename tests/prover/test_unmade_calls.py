@@ -9,6 +9,7 @@ import pytest
 
 from precede import prove
 from precede.checker.core.problem_options import build_problem
+from precede.checker.core.trace.replay import replay
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.long_runs import run_long
 from precede.checker.support.errors import ModelError
@@ -46,3 +47,13 @@ def test_long_runs_offer_only_what_the_channel_allows(model):
 @pytest.mark.sweep
 def test_a_model_that_asserts_fifo_order_is_proved():
     assert prove(IN_ORDER, seeds=1).proved
+
+
+@pytest.mark.sweep
+def test_an_error_in_a_sampled_run_comes_with_the_run():
+    with pytest.raises(ModelError) as raised:
+        sample(IN_ORDER, channel="unordered")
+    assert (
+        replay(raised.value.trace, IN_ORDER).same
+        and "the model fails in step" in raised.value.trace.violation.explanation
+    )

@@ -11,6 +11,8 @@ import pytest
 
 from precede import prove
 from precede.checker.core.problem_options import build_problem
+from precede.checker.prover.invariants.outcome import Outcome
+from precede.checker.prover.invariants.theorem import _ProofAttempt
 from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.models import Model, Packet, Step
 
@@ -71,3 +73,10 @@ def test_a_false_hint_is_checked_under_its_own_name():
 @pytest.mark.sweep
 def test_a_partial_is_proved_with_its_arguments():
     assert prove("bss", property=partial(at_least, 2, offset=2), seeds=1).proved
+
+
+def test_a_proved_property_without_an_instance_stays_open():
+    outcome = Outcome(build_problem("bss"), seeds=1, proved=["CausalOrder", "Delivery"])
+    outcome.evaluated_within_bound["Delivery"] = 1
+    _ProofAttempt(outcome, (), 1, None, print)._withdraw_if_vacuous()
+    assert outcome.proved == ["Delivery"] and outcome.reasons["CausalOrder"].startswith("nothing was checked")

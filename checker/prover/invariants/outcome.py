@@ -85,6 +85,13 @@ class Outcome(JobResult):
     sending: SendingReport | None = None  # senders that the model blocks
     falsely_proved: list[str] = field(default_factory=list)  # proved by Z3, but violated in a long run
     evaluated_within_bound: Counter[str] = field(default_factory=Counter)  # by property, in model checking
+    skipped_within_bound: Counter[str] = field(default_factory=Counter)
+    only_for_copies: list[str] = field(default_factory=list)  # proved properties that cannot be applied to signals
+
+    @property
+    def skipped(self) -> Counter[str]:
+        """For each property of packets, the signals to which it could not be applied."""
+        return self.skipped_within_bound + (self.long_runs.skipped_signals if self.long_runs else Counter())
 
     @property
     def evaluated(self) -> Counter[str]:
@@ -204,6 +211,9 @@ class Outcome(JobResult):
 
     def _format_property_table(self) -> list[str]:
         reasons = {name: self._why_unproved(name) for name in self.names if name not in self.violated}
+        reasons |= dict.fromkeys(
+            self.only_for_copies, "of copies; signals are skipped, as it cannot be applied to them"
+        )
         return format_table([name, verdict, reasons.get(name) or ""] for name, verdict in self.verdicts.items())
 
     def _why_unproved(self, name: str) -> str | None:
@@ -271,7 +281,12 @@ class Outcome(JobResult):
             warnings=self.warnings,
             sending=self.sending and self.sending._asdict(),
             properties={
-                name: {"verdict": verdict, "reason": self._why_unproved(name), "evaluated": self.evaluated[name]}
+                name: {
+                    "verdict": verdict,
+                    "reason": self._why_unproved(name),
+                    "evaluated": self.evaluated[name],
+                    "skipped": self.skipped[name],
+                }
                 for name, verdict in self.verdicts.items()
             },
             invariant=[{"about": conjunct.holder, "text": conjunct.text} for conjunct in self.invariant],

@@ -34,6 +34,7 @@ from precede.proofs.framework.solver import defer_signals
 from ..long_runs import STUCK_CALL, run_long
 from ..smtlib import Query, render_terms
 from ..symexec.algorithm import CONTROL, STATE
+from ..symexec.protocol import SymbolicProtocol
 from ..symexec.values import Unsupported
 from .base import user_properties
 from .base.candidates import Conjunct
@@ -47,6 +48,9 @@ from .weak_order.houdini import needs_causal_order
 PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 NEED_TERMINATION = ("Delivery", "NoNeedlessDelay")
 """The properties that are false of a model whose call does not return."""
+NOT_FOR_SIGNALS = (
+    "proved of copies, but not of signals; to leave these out, begin with `if isinstance(packet, Signal): return True`"
+)
 SEARCH_BOUNDS = ((3, 12), (4, 8), (6, 8))
 """The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
 SEARCH_RUNS = 60
@@ -161,7 +165,9 @@ class _ProofAttempt:
         """Copy the result of model checking into the outcome. Only `holds_within_bound` lets a proof begin."""
         outcome, result = self.outcome, bounded.result
         outcome.sending = result.sending
-        outcome.evaluated_within_bound.update(one.name for one in result.properties if not one.empty)
+        for one in result.properties:
+            outcome.evaluated_within_bound[one.name] = one.evaluated or 0
+            outcome.skipped_within_bound[one.name] = one.skipped
         if result.verdict == Verdict.VIOLATED:
             outcome.violated = [one.name for one in result.properties if one.verdict == Verdict.VIOLATED]
             outcome.trace, outcome.violation_code = bounded.trace, result.exit_code
@@ -177,7 +183,7 @@ class _ProofAttempt:
         while outcome.verdict not in (Verdict.PROVED, Verdict.VIOLATED) and not outcome.stopped:
             if not (strategy := next(strategies, None)):
                 break
-            other = replace(initial, reasons={}, uses={})
+            other = replace(initial, reasons={}, uses={}, only_for_copies=[])
             _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text)._try_strategy(strategy)
             says_more = outcome.outside or other.violated or len(other.proved) > len(outcome.proved)
             if says_more and not other.outside:
@@ -202,6 +208,7 @@ class _ProofAttempt:
                     self.outcome.proved, self.outcome.invariant = proved, conjuncts
                     self._withdraw_if_stuck()
                     self._withdraw_if_vacuous()
+                    self._withdraw_if_about_signals(strategy)
         except Unsupported as error:
             self.outcome.outside = error
 
@@ -224,6 +231,23 @@ class _ProofAttempt:
             if verdict != Verdict.PROVED:
                 outcome.proved.remove(name)
                 outcome.reasons[name] = note
+
+    def _withdraw_if_about_signals(self, strategy: Strategy[Any]) -> None:
+        """Leave open a property of packets that says something of signals: the induction covers only copies."""
+        outcome, protocol = self.outcome, strategy.encoding
+        if outcome.long_runs is None or not isinstance(protocol, SymbolicProtocol) or not protocol.signals:
+            return
+        for item in self.problem.properties:
+            if isinstance(item, str) or not item.covers_signals or item.name not in outcome.proved:
+                continue
+            fails_on_signals = outcome.skipped[item.name] and not outcome.long_runs.judged_signals[item.name]
+            if item.is_about_messages or fails_on_signals:
+                outcome.only_for_copies.append(item.name)
+                continue
+            with defer_signals():
+                if not user_properties.holds_of_all_signals(item, self.loaded.model, protocol):
+                    outcome.proved.remove(item.name)
+                    outcome.reasons[item.name] = NOT_FOR_SIGNALS
 
     def _check_samples(self, samples: Samples) -> bool:
         """Record the statistics of the random runs; return False if one of them violates a property."""

@@ -19,7 +19,7 @@ from precede.checker.core.stuck_calls import poll_stuck_calls
 from precede.checker.core.trace import Trace
 from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.progress import counted
-from .counterexample import record_violation
+from .counterexample import record_failure, record_violation
 from .coverage import LineCoverage
 from .model_code import ModelCode
 from .monitor import MAX_PAST, Violation, reads_past
@@ -54,7 +54,7 @@ class LongRuns:
     `violation` is the first of the `violations`, and `schedule` has the events of its run. `sampled` names the
     properties checked at only some steps, `never_ran` has the uncovered lines by file, and `constants_beyond` the
     model's integer constants that no run's message count exceeded. `evaluated` counts, for each property, the
-    instances that could have violated it.
+    instances that could have violated it. A property of packets says nothing of its `skipped_signals`.
     """
 
     runs: list[RunSize] = field(default_factory=list)
@@ -65,6 +65,8 @@ class LongRuns:
     schedule: Schedule = ()
     violations: dict[str, Violation] = field(default_factory=dict)
     evaluated: Counter[str] = field(default_factory=Counter)
+    judged_signals: Counter[str] = field(default_factory=Counter)
+    skipped_signals: Counter[str] = field(default_factory=Counter)
 
     @property
     def violating_run(self) -> RunSize:
@@ -187,9 +189,14 @@ def _execute(
         if result.violation is None:
             result.violation, result.schedule = violation, tuple(run.schedule)
     except (ModelError, PropertyError) as error:
-        raise type(error)(f"{error}, in a long run of {size()}") from error
+        failure = type(error)(f"{error}, in a long run of {size()}")
+        if result.violation is None:  # otherwise the violation is reported instead
+            failure.report = record_failure(calls, workload.processes, tuple(run.schedule), properties, error)
+        raise failure from error
     result.runs.append(size())
     result.evaluated.update(run.monitor.evaluated)
+    result.judged_signals.update(run.monitor.judged_signals)
+    result.skipped_signals.update(run.monitor.skipped_signals)
     return size()
 
 

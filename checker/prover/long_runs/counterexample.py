@@ -1,18 +1,20 @@
-"""Turns a long run that violates a property into a trace, after the reference semantics has confirmed it."""
+"""Turns a long run that violates a property, or ends in an exception, into a trace on the reference semantics."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.properties import property_name
+from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.result import Counterexample, Schedule, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.violations import LoopMonitor, is_violated_in_state
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.data import MAX_STEPS
 from precede.checker.search.directed.call_cache import CachedCalls
-from precede.checker.support.errors import ConfigurationError
+from precede.checker.search.failures import FailingRun, Failure, replay_failure
+from precede.checker.support.errors import ConfigurationError, PropertyError
 from .monitor import Violation
 
 MAX_SEMANTIC_STEPS = 20
@@ -21,20 +23,39 @@ MAX_SEMANTIC_STEPS = 20
 
 def record_violation(calls: ModelCalls, processes: int, schedule: Schedule, violation: Violation) -> Trace | None:
     """Return the trace of a run with so many processes; None if it exceeds the limits of traces, or does not replay."""
-    if len(schedule) > (MAX_SEMANTIC_STEPS if calls.model.semantic else MAX_STEPS):
-        return None
-    sends = sum(isinstance(event, SendEvent) for event in schedule)
     name = property_name(violation.item)
     witness = Counterexample(schedule, str(violation), violation.process, violation.message, loop=violation.loop)
     try:
-        bounds = replace(calls.bounds, processes=processes, sends=max(sends, 1), sends_per_process=None)
-        # A trace lists the waiting packets after every step, so a backlog repeats the same calls many times.
-        cached_calls = CachedCalls(calls.loaded, bounds)
+        cached_calls = _prepare_replay(calls, processes, schedule)
+        bounds = cached_calls.bounds
         if not _ends_in_violation(Run(cached_calls, bounds), schedule, violation):
             return None
         return record_trace(cached_calls, bounds, schedule, property=name, witness=witness, source="precede prove")
-    except ConfigurationError:  # too many processes or sends
+    except ConfigurationError:
         return None
+
+
+def record_failure(
+    calls: ModelCalls, processes: int, schedule: Schedule, properties: Sequence[str | UserProperty], error: Failure
+) -> FailingRun | None:
+    """Return the run to an exception in the last step or the next; None if it exceeds the limits of traces."""
+    evaluated = properties if isinstance(error, PropertyError) else ()  # explicit pasts make them slow
+    try:
+        cached_calls = _prepare_replay(calls, processes, schedule, further_sends=1)
+        failure = replay_failure(cached_calls, cached_calls.bounds, None, evaluated, schedule, error)
+    except ConfigurationError:
+        return None
+    return failure.report if isinstance(failure.report, FailingRun) else None
+
+
+def _prepare_replay(calls: ModelCalls, processes: int, schedule: Schedule, further_sends: int = 0) -> ModelCalls:
+    """Return the model's calls under bounds that allow the run. Raises ConfigurationError if no trace can hold it."""
+    if len(schedule) > (MAX_SEMANTIC_STEPS if calls.model.semantic else MAX_STEPS):
+        raise ConfigurationError(f"a run of {len(schedule):,} steps is too long for a trace")
+    sends = sum(isinstance(event, SendEvent) for event in schedule) + further_sends
+    bounds = replace(calls.bounds, processes=processes, sends=max(sends, 1), sends_per_process=None)
+    # A trace lists the waiting packets after every step, so a backlog repeats the same calls many times.
+    return CachedCalls(calls.loaded, bounds)
 
 
 def _ends_in_violation(run: Run, schedule: Schedule, violation: Violation) -> bool:

@@ -7,17 +7,18 @@ semantic order a message waits only for the messages on which its send is declar
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from precede.checker.core.causal_past import LocalEvent, MessageId, Past, Sent, required_on_copy
-from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.properties import UserProperty, judge_signal, property_name
 from precede.checker.core.protocols import AtomicDelivery
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.support.errors import ModelError
 from precede.checker.support.verdicts import violation_exit_code
-from precede.models import Message, Packet, Step
+from precede.models import Message, Packet, Signal, Step
 from .coverage import trace_with
 
 MAX_PAST = 1200
@@ -76,6 +77,8 @@ class Monitor:
         self._next_sample = 0.0
         self.evaluated = dict.fromkeys(map(property_name, properties), 0)
         """For each property, how many deliveries, waits, states or copies could have violated it."""
+        self.judged_signals, self.skipped_signals = Counter[str](), Counter[str]()
+        """For each property of packets, the signals to which it could be applied, and the others."""
         self.messages: list[Message] = []
         self._records: dict[Message, _Record] = {}
         self.undelivered = dict.fromkeys(processes, 0)  # for each process, the mask of the messages that it awaits
@@ -219,6 +222,20 @@ class Monitor:
                 if not self._holds(item, packet=packet, past=sent and sent.past):
                     explanation = f"{item.name} is false of {_label(packet.message)} to {packet.to}"
                     raise Violation(item, explanation, p, packet.message)
+            for signal in step.packets:
+                if item.covers_signals and isinstance(signal, Signal):
+                    self._check_signal(item, signal)
+
+    def _check_signal(self, item: UserProperty, signal: Signal) -> None:
+        verdict = judge_signal(item, {"model": self._model, "packet": signal, "past": self._pasts[signal.sender]})
+        if verdict.skipped:
+            self.skipped_signals[item.name] += 1
+            return
+        self.judged_signals[item.name] += 1
+        self.evaluated[item.name] += 1
+        if verdict.is_violated:
+            explanation = f"{item.name} is false of a signal from {signal.sender} to {signal.to}"
+            raise Violation(item, explanation, signal.sender)
 
     def _check_minimality(self, p: int, state: Any, copies: Sequence[tuple[Packet, Sent | None]]) -> None:
         self.evaluated["Minimality"] += 1 + len(copies)

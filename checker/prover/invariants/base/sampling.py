@@ -19,6 +19,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Event, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
 from ...smt.evaluation import Interpretation, Tables
@@ -129,8 +130,11 @@ def take_walks(
     """Complete each of the random RUNS. `start` makes the walk for a new run and its seed; `tick` reports progress."""
     for seed, run_bounds in enumerate(sized_bounds(bounds, RUNS)):
         walk = start(Run(ModelCalls(loaded, run_bounds), run_bounds), seed)
-        while walk.step():
-            tick(f"comparing the formulas with Python: {walk.samples.values:,} values")
+        try:
+            while walk.step():
+                tick(f"comparing the formulas with Python: {walk.samples.values:,} values")
+        except ModelError as error:
+            raise replay_failure(walk.run.calls, run_bounds, None, (), tuple(walk.schedule), error) from None
 
 
 def sample_direct(

@@ -11,8 +11,9 @@ from collections.abc import Callable
 
 from precede.checker.core.causal_past import Sent
 from precede.checker.core.properties import UserProperty, unwrap_partial
-from precede.models import Model
+from precede.models import Model, Signal
 from ...smt import terms as smt
+from ...smt.solver import is_valid
 from ...smt.terms import INT, PROCESS, RANK, Term
 from ...symexec import values as sym
 from ...symexec.algorithm import (
@@ -30,7 +31,7 @@ from ...symexec.algorithm import (
     symbolic_packet,
 )
 from ...symexec.interpreter import Interpreter
-from ...symexec.protocol import SymbolicProtocol
+from ...symexec.protocol import SIGNAL, SymbolicProtocol
 from ...symexec.scopes import BoundMethod, to_symbolic
 from ...symexec.shapes import arbitrary_value
 from ...symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
@@ -89,15 +90,16 @@ class PropertyInterpreter(Interpreter):
 
     def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `value.name(*args, **keywords)`."""
-        if not sym.is_a(value, Past) or keywords or len(args) != (name != "required"):
+        if not sym.is_a(value, Past) or keywords or len(args) != (0 if name == "required" else 1):
             return super().call_method(value, name, args, keywords)
         holder, counts, *_ = value.items
         if name == "required":
             return facts_where(PASTS[holder].required)
         addressed = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
         facts = addressed if name == "to" else self.attribute(value, "delivered")
-        matches = sym.filter_branches(facts, lambda fact: sym.equal(fact.items[1], args[0]))
-        return SymCollection(frozenset, tuple(fact._replace(item=fact.item.items[0]) for fact in matches))
+        # The facts are pairs (message, destination), like the items of a dict.
+        matches = sym.filter_branches(facts, lambda fact: sym.equal(sym.value_of(fact), args[0]))
+        return SymCollection(frozenset, tuple(fact._replace(item=sym.key_of(fact.item)) for fact in matches))
 
     def build_conjunct(self, holder: str, formula: Term, text: str) -> Conjunct:
         """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
@@ -117,21 +119,46 @@ def translate_property(
         "model": model, "process": RANK(ME), "state": arbitrary_value(algorithm.state, STATE),
         "packet": symbolic_packet(algorithm.control, TO), "past": interpreter.past(holder),
     }  # fmt: skip
-    function, args, keywords = unwrap_partial(user_property.function)
+    function, _, _ = unwrap_partial(user_property.function)
     with locate_errors(source_location(function)):
         if user_property.kind not in ("state", "packet") or not user_property.needs <= inputs.keys():
             what = f"{user_property.name} is a {user_property.kind} property"
             raise Unsupported(what, "state it of one `state` or one `packet`")
         if holder == CONTROL:
             _require_no_relays(algorithm)
-        arguments = {name: to_symbolic(value) for name, value in keywords.items()}
-        arguments |= {name: inputs[name] for name in user_property.needs}
-        answer = interpreter.call(function, list(map(to_symbolic, args)), arguments)
+        answer = _call_property(interpreter, user_property, inputs)
         returned = answer.value if isinstance(answer, sym.Maybe) else answer  # None counts as false
         if not isinstance(returned, Term) or returned.sort != smt.BOOL:
             what = f"{user_property.name} may return {sym.describe(answer)}"
             raise Unsupported(what, "let every path return True or False")
         return interpreter.build_conjunct(holder, sym.to_bool(answer), user_property.name)
+
+
+def holds_of_all_signals(user_property: UserProperty, model: Model, protocol: SymbolicProtocol) -> bool:
+    """Return whether a property of packets is provably true of every signal, whatever numbers the signal carries.
+
+    That is so if it begins with a test of the packet's type, for example. No invariant is used.
+    """
+    for shape in protocol.signals:
+        interpreter = PropertyInterpreter()
+        signal = SymTuple(Signal, (RANK(SENDER), RANK(TO), arbitrary_value(shape, SIGNAL)))
+        inputs = {"model": model, "packet": signal, "past": interpreter.past(CONTROL)}
+        try:
+            answer = _call_property(interpreter, user_property, inputs)
+            formula = interpreter.build_conjunct(SIGNAL, sym.to_bool(answer), user_property.name).formula
+        except Unsupported:
+            return False
+        if not is_valid(formula):
+            return False
+    return True
+
+
+def _call_property(interpreter: PropertyInterpreter, user_property: UserProperty, inputs: dict[str, Value]) -> Value:
+    """Execute a property on those of the `inputs` that it needs. Raises Unsupported."""
+    function, args, keywords = unwrap_partial(user_property.function)
+    arguments = {name: to_symbolic(value) for name, value in keywords.items()}
+    arguments |= {name: inputs[name] for name in user_property.needs}
+    return interpreter.call(function, list(map(to_symbolic, args)), arguments)
 
 
 def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicProtocol) -> list[Conjunct]:

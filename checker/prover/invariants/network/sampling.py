@@ -24,6 +24,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run, StepTaken
 from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, Step
 from ...smt import terms as smt
@@ -301,19 +302,21 @@ def checked_steps(
 
     The calls of the COMPARED_RUNS are compared with the formulas. A violation ends the run; `samples` has it.
     """
+    schedule: list[Event] = []
     try:
-        yield from _take_random_run(observer, seed, samples, on_progress)
-    except ModelError:
+        yield from _take_random_run(observer, seed, samples, on_progress, schedule)
+    except ModelError as error:
         # The observer takes a rendezvous in parts, and so reaches states that no run does. The search for a
         # counterexample and the long runs take it whole, and report the errors that are real.
         if not observer.is_rendezvous:
-            raise
+            raise replay_failure(observer.run.calls, observer.run.bounds, None, (), tuple(schedule), error) from None
 
 
 def _take_random_run(
-    observer: Observer, seed: int, samples: Samples, on_progress: Callable[[str], None]
+    observer: Observer, seed: int, samples: Samples, on_progress: Callable[[str], None], schedule: list[Event]
 ) -> Iterator[tuple[Observer, StepTaken, int]]:
-    run, schedule, compares = observer.run, list[Event](), seed < len(COMPARED_RUNS)
+    """Do the work of `checked_steps`, and append each event to `schedule`."""
+    run, compares = observer.run, seed < len(COMPARED_RUNS)
     for p in run.processes if compares else ():
         compare_steps(observer, observer.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
     for event in random_events(observer, seed):
