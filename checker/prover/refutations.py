@@ -112,7 +112,10 @@ def claim_holds(trace: Trace) -> bool:
     calls = ModelCalls(load_trace_model(trace), trace.bounds)
     (claim,) = select_properties([trace.violation.property], calls.model, trace.model)
     assert isinstance(claim, UserProperty)
-    scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], trace.scenario[0])
+    scenario = None
+    if trace.scenario is not None:
+        name, text = trace.scenario
+        scenario = parse_scenario(text, name)
     run = Run(calls, trace.bounds, scenario)
     before, last = dict(run.locals), None
     for step in trace.steps:

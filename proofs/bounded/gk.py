@@ -67,8 +67,8 @@ class GK(Algorithm):
         in_PREV = precedes if self.readings["GK-1"] in "cd" else False  # count M itself in PREV
         after_PREV = increment(PREV, {k: both(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
         after_CONC = increment(CONC, {k: and_not(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
-        sent = (after_PREV, after_CONC) if self.readings["GK-8"] == "c" else (PREV, CONC)
-        copy: dict[Hashable, Bit] = {**store_matrix(sent[0], "PREV"), **store_matrix(sent[1], "CONC")}
+        sent_PREV, sent_CONC = (after_PREV, after_CONC) if self.readings["GK-8"] == "c" else (PREV, CONC)
+        copy: dict[Hashable, Bit] = {**store_matrix(sent_PREV, "PREV"), **store_matrix(sent_CONC, "CONC")}
         copy |= store_vector(MCV, "MCV") if self.readings["GK-5"] != "a" else {}
         copy |= store_vector(ECV, "ECV") if self.readings["GK-5"] == "c" else {}
         after = select_variable(before, "DELIV") | store_matrix(after_PREV, "PREV") | store_matrix(after_CONC, "CONC")

@@ -70,13 +70,12 @@ class Jang(Algorithm):
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition R1."""
-        return conj(
-            implies(bit, state.get(("DLV", name[1]), False))
-            for name, bit in copy.items()
-            if isinstance(name, tuple)
-            and name[0] == "DC"
-            and (self.readings["J-8"] == "b" or is_constraint_for(name, at))
-        )
+        waits = []
+        for name, bit in copy.items():
+            match name:
+                case ("DC", slot, destination) if self.readings["J-8"] == "b" or destination == at:
+                    waits.append(implies(bit, state.get(("DLV", slot), False)))
+        return conj(waits)
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps R3 to R9."""

@@ -77,11 +77,12 @@ class KS(Algorithm):
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition RCV(1)."""
-        return conj(
-            implies(bit, state.get(("SR", name[1]), False))
-            for name, bit in copy.items()
-            if isinstance(name, tuple) and name[0] == "D" and name[2] == at
-        )
+        waits = []
+        for name, bit in copy.items():
+            match name:
+                case ("D", slot, destination) if destination == at:
+                    waits.append(implies(bit, state.get(("SR", slot), False)))
+        return conj(waits)
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps RCV(2) to RCV(5)."""

@@ -80,7 +80,7 @@ def leads_to_last(runs: Unrolling) -> Iterable[Bit]:
 def leads_to_copies(runs: Unrolling, delayed: Mapping[tuple[int, int], Bit]) -> Iterable[Bit]:
     """Yield constraints that select one of the `delayed` copies, keyed by (slot, destination), and make every step
     relevant to it: a later step depends on it, it sends the copy, or it is the last step of the destination."""
-    selected = {key: z3.Bool(f"which[{len(runs.steps)},{key[0]},{key[1]}]") for key in delayed}
+    selected = {(slot, to): z3.Bool(f"which[{len(runs.steps)},{slot},{to}]") for slot, to in delayed}
     yield disj(selected.values())
     yield from at_most_one(selected.values())
     for key, bit in selected.items():

@@ -55,7 +55,8 @@ def expand_quantifiers(
 ) -> z3.ExprRef:
     """Expand quantifiers recursively. `seen` caches results by formula id and keeps the formulas alive."""
     if formula.get_id() in seen:
-        return seen[formula.get_id()][1]
+        _, expanded = seen[formula.get_id()]
+        return expanded
     if z3.is_quantifier(formula):
         values = [universe[formula.var_sort(place)] for place in range(formula.num_vars())]
         instances = [z3.substitute_vars(formula.body(), *reversed(case)) for case in product(*values)]

@@ -104,7 +104,7 @@ class Continuations:
     def _read_moves(self, model: z3.ModelRef, max_steps: int) -> Iterator[Move]:
         """Yield the steps up to the first violation, naming new messages as `Observer` does."""
         names: dict[MessageId, MessageId] = {}
-        count = {p: sum(m[0] == p for m in self.cut.sent) for p in self.cut.process_ids}
+        count = {p: sum(sender == p for sender, _ in self.cut.sent) for p in self.cut.process_ids}
         for step in range(max_steps):
             move = next(move for move, bit in self.step_moves[step].items() if _is_true(model, bit))
             if move.taken is None:
@@ -197,7 +197,8 @@ class Continuations:
               for p in self.cut.process_ids for d in self.cut.process_ids}  # fmt: skip
         for p in self.cut.process_ids:
             for f in self.all_facts:
-                then.facts[p, f] = and_not(then.facts[p, f], sends_to[p, f[1]])
+                _, about = f
+                then.facts[p, f] = and_not(then.facts[p, f], sends_to[p, about])
         for place, x in enumerate(self.future):
             is_next = and_not(now.is_sent[self.future[place - 1]] if place else True, now.is_sent[x])
             then.is_sent[x] = either(now.is_sent[x], both(any_send, is_next))
@@ -211,7 +212,8 @@ class Continuations:
                     then.dests[x, d] = either(then.dests[x, d], addressed)
                     then.facts[p, (x, d)] = either(then.facts[p, (x, d)], addressed)
                     for f in self.all_facts:
-                        on_copy = and_not(now.facts[p, f], False if f[1] == d else sends_to[p, f[1]])
+                        _, about = f
+                        on_copy = and_not(now.facts[p, f], False if about == d else sends_to[p, about])
                         carried_so_far = then.carried.get(((x, d), f), False)
                         then.carried[(x, d), f] = either(carried_so_far, both(addressed, on_copy))
 
@@ -240,10 +242,11 @@ class Continuations:
         for m in self.messages:
             then.known[receiver, m] = either(then.known[receiver, m], both(is_made, known[m]))
         for f in self.all_facts:
-            theirs: Bit = False if f[1] == receiver else now.dests[f] if f[0] == x else on_copy[f]
+            m, about = f
+            theirs: Bit = False if about == receiver else now.dests[f] if m == x else on_copy[f]
             ours = now.facts[receiver, f]
             # a side that knows the message but lacks the fact has learnt that the fact is obsolete
-            survives = both(either(ours, neg(now.known[receiver, f[0]])), either(theirs, neg(known[f[0]])))
+            survives = both(either(ours, neg(now.known[receiver, m])), either(theirs, neg(known[m])))
             then.facts[receiver, f] = ite(is_made, both(survives, either(ours, theirs)), then.facts[receiver, f])
         return violates
 
@@ -272,9 +275,10 @@ class Continuations:
 
     def _required_on_twin_copy(self, copy: Copy) -> FactBits:
         """Return `Cut.required_on(copy)` for the twin, as a formula per fact."""
-        sending = self.cut.sent[copy[0]]
-        return {f: bit for f, bit in self._required_in_twin(sending.known, sending.delivered).items()
-                if f[1] not in sending.dests - {copy[1]}}  # fmt: skip
+        message, receiver = copy
+        sending = self.cut.sent[message]
+        required = self._required_in_twin(sending.known, sending.delivered)
+        return {(m, d): bit for (m, d), bit in required.items() if d not in sending.dests - {receiver}}
 
     def _same_state_in_twin(self, p: int) -> Bit:
         """Return the formula: process p has the same facts in the twin, unless it is the holder."""

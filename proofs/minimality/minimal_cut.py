@@ -11,7 +11,7 @@ the ids of known messages, and delivers a copy at d once d has delivered each m 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
@@ -90,15 +90,20 @@ class Cut:
 
     def required_on(self, copy: Copy) -> Facts:
         """Return the facts required on a copy: the sender's, except those about its other destinations."""
-        sent = self.sent[copy[0]]
-        others = sent.dests - {copy[1]}
-        return frozenset(f for f in self._required(sent.known, sent.delivered) if f[1] not in others)
+        message, receiver = copy
+        sent = self.sent[message]
+        return except_about(self._required(sent.known, sent.delivered), sent.dests - {receiver})
 
     def _required(self, known: frozenset[MessageId], delivered: frozenset[Fact]) -> Facts:
         """Return each (m, d) such that the past has m, but neither its delivery at d nor a later send to d."""
         covered = {(m, d) for later in known for d in self.sent[later].dests for m in self.sent[later].known}
         addressed = {(message, d) for message in known for d in self.sent[message].dests}
         return frozenset(addressed - delivered - covered)
+
+
+def except_about(facts: Iterable[Fact], processes: Container[int]) -> Facts:
+    """Return the facts (m, d) whose destination d is none of these processes."""
+    return frozenset((message, d) for message, d in facts if d not in processes)
 
 
 @dataclass(frozen=True)
@@ -132,7 +137,7 @@ class Observer:
     def __post_init__(self) -> None:
         cut = self.cut
         self.states = {p: Knowledge(cut.known_at(p), cut.required_at(p)) for p in cut.process_ids}
-        self.copies = {c: Knowledge(cut.sent[c[0]].known, cut.required_on(c)) for c in cut.in_transit}
+        self.copies = {(m, d): Knowledge(cut.sent[m].known, cut.required_on((m, d))) for m, d in cut.in_transit}
         self.dests = {message: sent.dests for message, sent in cut.sent.items()}
         self.delivered = set(cut.delivered)
         if cut.copy is None:
@@ -145,29 +150,31 @@ class Observer:
         message = (process, 1 + sum(sender == process for sender, _ in self.dests))
         known, facts = self.states[process].known, self.states[process].facts
         for d in dests:
-            self.copies[message, d] = Knowledge(known, frozenset(f for f in facts if f[1] not in dests - {d}))
-        kept = {f for f in facts if f[1] not in dests} | {(message, d) for d in dests}
-        self.states[process] = Knowledge(known | {message}, frozenset(kept))
+            self.copies[message, d] = Knowledge(known, except_about(facts, dests - {d}))
+        kept = except_about(facts, dests) | {(message, d) for d in dests}
+        self.states[process] = Knowledge(known | {message}, kept)
         self.dests[message] = dests
         return message
 
     def is_ready(self, copy: Copy) -> bool:
         """Return whether the destination d has delivered every m for which the copy carries the fact (m, d)."""
-        return all((m, d) in self.delivered for m, d in self.copies[copy].facts if d == copy[1])
+        _, receiver = copy
+        return all((m, d) in self.delivered for m, d in self.copies[copy].facts if d == receiver)
 
     def is_in_order(self, copy: Copy) -> bool:
         """Return whether all causal predecessors of the copy are delivered at its destination."""
-        d = copy[1]
+        _, d = copy
         return all((m, d) in self.delivered for m in self.copies[copy].known if d in self.dests[m])
 
     def receive(self, copy: Copy) -> None:
         """Deliver a copy that is ready. A fact about a message that both sides know survives only if both have it."""
-        (message, at), carried, receiver = copy, self.copies.pop(copy), self.states[copy[1]]
+        message, at = copy
+        carried, receiver = self.copies.pop(copy), self.states[at]
         known, about_message = carried.known | {message}, {(message, d) for d in self.dests[message]}
-        incoming = {f for f in carried.facts | about_message if f[1] != at}
-        kept = {f for f in incoming | receiver.facts if f in receiver.facts or f[0] not in receiver.known}
-        kept = {f for f in kept if f in incoming or f[0] not in known}
-        self.states[at] = Knowledge(receiver.known | known, frozenset(kept))
+        incoming = except_about(carried.facts | about_message, {at})
+        kept = receiver.facts | {(m, d) for m, d in incoming if m not in receiver.known}
+        kept = frozenset((m, d) for m, d in kept if (m, d) in incoming or m not in known)
+        self.states[at] = Knowledge(receiver.known | known, kept)
         self.delivered.add(copy)
 
     def violates(self, moves: Iterable[Move]) -> bool | None:

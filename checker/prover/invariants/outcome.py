@@ -179,7 +179,7 @@ class Outcome(JobResult):
             if self.verdict != Verdict.PROVED and self.holds_within_bound:
                 yield from self._format_advice()
 
-    def _format_long_violation(self, long_runs: LongRuns) -> Iterator[str]:
+    def _format_long_violation(self, long_runs: LongRuns) -> Iterator[str | Text]:
         run = long_runs.violating_run
         yield f"violated: {', '.join(self.violated)}; in a long run ({run.workload}) of {run}\n"
         yield from map(str, long_runs.violations.values())
@@ -209,7 +209,7 @@ class Outcome(JobResult):
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
 
-    def _format_property_table(self) -> list[str]:
+    def _format_property_table(self) -> list[Text]:
         reasons = {name: self._why_unproved(name) for name in self.names if name not in self.violated}
         reasons |= dict.fromkeys(
             self.only_for_copies, "of copies; signals are skipped, as it cannot be applied to them"

@@ -139,7 +139,9 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         protocol = self.encoding
         if has_groups(protocol.state, protocol.control, *protocol.signals):
             what = "a set of processes is the key of an entry, and the model is not direct"
-            raise Unsupported(what, "use a process, or (sender, number), as the key").at(protocol.handlers[1].location)
+            raise Unsupported(what, "use a process, or (sender, number), as the key").at(
+                protocol.handler("send").location
+            )
         try:
             return sample_protocol(self.loaded, protocol, self.bounds, self.on_progress, observe=IteratingObserver)
         except Unsupported:

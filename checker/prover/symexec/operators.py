@@ -417,6 +417,7 @@ class Operators:
         a, b = self.unwrap(a), self.unwrap(b)
         if sym.is_a(a, sym.Keys) or sym.is_a(b, sym.Keys):
             a, b = (self.to_set(x, set) if sym.is_a(x, sym.Keys, *SETS) else x for x in (a, b))
+        result: Value  # None if the operator is not supported for these operands
         if isinstance(a, Term) and isinstance(b, Term):
             result = _combine_scalars(op, a, b)
         elif sym.is_a(a, *SETS) and sym.is_a(b, *SETS):

@@ -100,6 +100,12 @@ class Handler:
     obligations: list[Obligation] = field(default_factory=list)
 
     @property
+    def line(self) -> int:
+        """The line at which the method or the loop begins."""
+        _, line = self.location
+        return line
+
+    @property
     def enabled(self) -> Term:
         """The formula "the method returns a step"."""
         return smt.or_(*(smt.exists(move.bound, move.guard) for move in self.moves))

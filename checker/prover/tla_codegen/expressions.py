@@ -52,9 +52,12 @@ from ..symexec.values import (
     filter_branches,
     to_bool,
     unpad,
+    value_of,
 )
 
 WIDTH = 72
+MAX_INLINE_OPERATORS = 16
+"""A larger subterm gets a name in a LET. Terms share subterms, so writing all out could take exponential space."""
 DEFAULTDICT_ERROR = "TLA+ cannot follow the keys that reading adds to a defaultdict", "use a Counter, or dict.get"
 
 
@@ -109,19 +112,27 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
         is_present = f'ToString({text}) # ToString("none")'
         if read.data.name == f"{path}.test":
             return is_present
-        inside = format_access(read, args, f"{path}.value", text, shape.parts[1])
+        _, present = shape.parts
+        inside = format_access(read, args, f"{path}.value", text, present)
         return f"(IF {is_present} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
     if isinstance(shape, Fields) and isinstance(shape.kind, Words):
-        return f"{text} = {quote(shape.kind[int(read.data.name.rpartition('.')[2])])}"
+        _, _, word_index = read.data.name.rpartition(".")
+        return f"{text} = {quote(shape.kind[int(word_index)])}"
     if isinstance(shape, Fields) and shape.kind is Padded:
+        first, rest = shape.parts
         if read.data.name.startswith(f"{path}.first"):
-            return format_access(read, args, f"{path}.first", f"{text}[1]", shape.parts[0])
-        return format_access(read, args, f"{path}.rest", f"Tail({text})", shape.parts[1])
+            return format_access(read, args, f"{path}.first", f"{text}[1]", first)
+        return format_access(read, args, f"{path}.rest", f"Tail({text})", rest)
     if isinstance(shape, Fields):
         for (inner, part), selector in zip(shape.with_paths(path), selectors(shape), strict=True):
             if f"{read.data.name}.".startswith(f"{inner}."):
                 return format_access(read, args, inner, text + selector, part)
     assert isinstance(shape, Entries)
+    return _format_entry_access(read, args, path, text, shape)
+
+
+def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, shape: Entries) -> str:
+    """Do the work of `format_access` for a set, a dict or a queue: test for a key, or read a part of its entry."""
     if shape.kind is tuple and read.data.name == f"{path}.ahead":
         keys = (f" /\\ {x} = {next(args)}" for n in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{n}]"))
         return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{''.join(keys)}"
@@ -189,7 +200,7 @@ def state_variables(state: Shape) -> dict[str, tuple[tuple[int, ...], str, Shape
     """Return the TLA+ variables for a state, each with its indexes in the state, its path and its shape."""
     if isinstance(state, Fields) and state.kind not in (Maybe, Padded) and (names := field_names(state.kind)):
         parts = enumerate(state.with_paths(STATE))
-        return {variable_name(names[i]): ((i,), *x) for i, x in parts if not isinstance(x[1], Fixed)}
+        return {variable_name(names[i]): ((i,), path, part) for i, (path, part) in parts if not isinstance(part, Fixed)}
     return {"state": ((), STATE, state)}
 
 
@@ -245,13 +256,16 @@ class DefinitionWriter:
         if isinstance(value, SymTuple):
             parts, msg = [self._format_value(item, names) for item in value.items], self.dests.removesuffix(".dests")
             sender = "i" if msg == "msg" else f"{msg}.sender"
-            is_current = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == (sender)
+            is_current = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == sender
             return msg if value.kind is Message and is_current else format_record(value.kind, parts)
         if isinstance(value, Maybe):
             test, inside = self._format_term(value.test, names), self._format_value(value.value, names)
             return lay_out(f"(IF {test}", f"THEN {inside}", 'ELSE "none")')
         if not isinstance(value, SymCollection):
             raise Unsupported("a value has no fixed type")
+        return self._format_collection(value, names)
+
+    def _format_collection(self, value: SymCollection, names: Names) -> str:
         if is_defaultdict(value):
             value = _drop_defaults(value)
         if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
@@ -269,9 +283,9 @@ class DefinitionWriter:
         (p,), _, item, _ = value.branches[0].freshen()
         names = self._name_variables([p], names)
         body = self._format_value(item, names)
-        match = re.fullmatch(rf"([\w.\[\]]+)\[{names[p]}\]", body)
-        if match and f"[{names[p]}]" not in match[1]:
-            return match[1]
+        match = re.fullmatch(rf"(?P<vector>[\w.\[\]]+)\[{names[p]}\]", body)
+        if match and f"[{names[p]}]" not in match["vector"]:  # [k \in Procs |-> V[k]] is just V
+            return match["vector"]
         return lay_out(f"[{names[p]} \\in Procs |->", body, tail="]")
 
     def _format_sequence(self, branch: Branch, names: Names) -> str:
@@ -313,9 +327,9 @@ class DefinitionWriter:
             return singleton if branch.test is smt.TRUE else lay_out(f"(IF {test}", f"THEN {singleton}", "ELSE {})")
         pattern = names[bound[0]] if len(bound) == 1 else f"<<{', '.join(names[x] for x in bound)}>>"
         domain = " \\X ".join(DOMAINS[x.sort] for x in bound)
-        match = re.fullmatch(rf"{pattern} \\in ([\w.]+(\[(i|packet.to)\])?)", test)
-        if match and len(bound) == 1:
-            domain = match[1]
+        match = re.fullmatch(rf"{pattern} \\in (?P<set>[\w.]+(\[(i|packet.to)\])?)", test)
+        if match and len(bound) == 1:  # {k \in Procs : k \in S} is just S
+            domain = match["set"]
         elif branch.test is not smt.TRUE:
             domain = lay_out(f"{{{pattern} \\in {domain} :", test, tail="}")
         return domain if item == pattern else lay_out(enclose("{", item, " :"), f"{pattern} \\in {domain}", tail="}")
@@ -328,7 +342,7 @@ class DefinitionWriter:
         return self._sizes[term]
 
     def _is_long(self, term: Term) -> bool:
-        return self._size(term) > 16
+        return self._size(term) > MAX_INLINE_OPERATORS
 
     def _format_operand(self, term: Term, names: Names, of_junction: bool = False) -> str:
         """Format a subterm, in parentheses if needed. With `of_junction`, comparisons and sums need none."""
@@ -350,7 +364,8 @@ class DefinitionWriter:
             name = f"{'Test' if term.sort == BOOL else 'Value'}_{len(self._lets) + 1}"
             head = f"{name}({', '.join(inner[x] for x in params.values())})".removesuffix("()")
             self._lets[general] = name, lay_out(f"{head} ==", body)
-        return f"{self._lets[general][0]}({', '.join(names[x] for x in params)})".removesuffix("()")
+        name, _ = self._lets[general]
+        return f"{name}({', '.join(names[x] for x in params)})".removesuffix("()")
 
     def _format_term(self, term: Term, names: Names) -> str:
         op, args = term.op, term.args
@@ -401,9 +416,11 @@ class DefinitionWriter:
         if term is smt.PROCESS_COUNT or term.data == smt.RANK:
             return args[0] if args else "Cardinality(Procs)"
         if term.data == MEMBER:
-            return f"{args[1]} \\in {args[0]}"
+            group, member = args
+            return f"{member} \\in {group}"
         if term.data == DEST:
-            return f"{args[2]} \\in {self.dests}" if term.args[1] is NUMBER else f"GoesTo({', '.join(args)})"
+            (_, number, _), (*_, destination) = term.args, args
+            return f"{destination} \\in {self.dests}" if number is NUMBER else f"GoesTo({', '.join(args)})"
         if term.data.name.startswith(UNKNOWN_KEYS):
             raise Unsupported(*DEFAULTDICT_ERROR)
         path = next(path for path in self.roots if f"{term.data.name}.".startswith(f"{path}."))
@@ -416,7 +433,7 @@ def _drop_defaults(mapping: SymCollection) -> SymCollection:
     default = default_value(mapping.default)
 
     def differs(entry: Value) -> Term:
-        value = entry.items[1]
+        value = value_of(entry)
         if isinstance(value, SymCollection) and value.default:
             return to_bool(_drop_defaults(value) if is_defaultdict(value) else value)
         return smt.not_(equal(value, default))

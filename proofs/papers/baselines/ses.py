@@ -108,13 +108,14 @@ Pairs = tuple[Callable[[z3.ExprRef], z3.BoolRef], Callable[[z3.ExprRef, z3.ExprR
 
 def merge_pairs(ours: Pairs, theirs: Pairs) -> Pairs:
     """Return the union of two sets of pairs, with the maximum vector where both have a destination."""
+    (we_have, our_vector), (they_have, their_vector) = ours, theirs
 
     def has(d: z3.ExprRef) -> z3.BoolRef:
-        return Or(ours[0](d), theirs[0](d))
+        return Or(we_have(d), they_have(d))
 
     def V(d: z3.ExprRef, a: z3.ExprRef) -> z3.ArithRef:
-        one, other = ours[1](d, a), theirs[1](d, a)
-        return If(And(ours[0](d), theirs[0](d)), larger(one, other), If(ours[0](d), one, other))
+        one, other = our_vector(d, a), their_vector(d, a)
+        return If(And(we_have(d), they_have(d)), larger(one, other), If(we_have(d), one, other))
 
     return has, V
 

@@ -135,7 +135,7 @@ def property_1(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"GK PR1: {action.name}: the latest is some event", (*known, advances), latest_is_beyond)
         ECV = S.ECV(i, q) + If(q == i, 1, 0)
         yield Condition(f"GK PR1: {action.name}: MCV", known, mcv(F, q) == If(advances, ECV, S.MCV(i, q)))
-    delivered = actions(S, steps)[2]
+    _, _, delivered, *_ = actions(S, steps)
     largest = If(S.MCV(j, q) >= mcv(X, q), S.MCV(j, q), mcv(X, q))
     yield Condition("GK PR1: delivery: MCV", (*HYPOTHESES, delivered.guard), mcv(F, q) == largest)
     own, theirs = S.ECV(j, q) + If(q == j, 1, 0), ecv(X, q)

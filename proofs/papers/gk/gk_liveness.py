@@ -59,7 +59,7 @@ def liveness(steps: Steps) -> Iterable[Condition]:
         naturals = And(GK.SC(X, k, j) >= 0, GK.DELIV(j, k) >= 0)
         yield Condition(f"{variant.name}: counts are natural", given, naturals)
         yield Condition(f"{variant.name}: older messages are delivered", (*given, older), delivered(j, Y))
-        delivery = variant.actions(GK, steps)[2]
+        _, _, delivery, *_ = variant.actions(GK, steps)
         event = And(may_happen(GK.pasts, j, F, delivery.after.pasts), has_kind(F, "delivery"), of(F) == X)
         yield Condition(f"{variant.name}: what is due is ready", (DUE, reached, in_order, event), delivery.guard)
         undelivered = And(GK.pasts.happened(X), to(X, j), Not(delivered(j, X)))

@@ -134,7 +134,7 @@ def disjoint_tuples(steps: Steps) -> Iterable[Condition]:
     both_list_d = And(sender(m) == sender(n), S.CI_m(x, m), S.D_m(x, m, d), S.CI_m(x, n), S.D_m(x, n, d))
     yield Condition("J-I5: CI_m", (*axioms, *exact, *known, S.pasts.sent(x), both_list_d), m == n)
     tuples, D = jang.merge_tuples(S, i, M, steps)
-    receipt = INDUCTION.actions(S, steps)[1]
+    _, receipt, *_ = INDUCTION.actions(S, steps)
     all_required = ForAll([m, d], Implies(And(tuples(m), D(m, d)), receipt.after.pasts.required(i, m, d)))
     lemmas = tuple(formula for _, formula in delivery_lemmas(S, receipt))
     yield Condition("J-I5: what R7 leaves is required", (*HYPOTHESES, receipt.guard, *lemmas), all_required)

@@ -275,7 +275,8 @@ def corollary_2(steps: Steps) -> Iterable[Condition]:
 def chain_witnesses() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     """Yield the non-vacuity checks: a chain can end, and two runs can have different facts."""
     chain = (is_first(m), are_distinct(sender(m), d), dest(m, d), S.pasts.may_send(Y, M), dest(M, d))
-    small = (size_limit(4)[0], size_limit(3)[1])
+    (four_processes, _), (_, three_messages) = size_limit(4), size_limit(3)
+    small = (four_processes, three_messages)
     yield "T8: y is told of a fact", (*AFTER_LINK, *chain, carries_required(M), is_truthful(M), *small)
     yield (
         "T8: facts may be chosen",

@@ -172,6 +172,14 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
             value, nonzero = If(listed, s.column(M, j, a), value), Or(listed, nonzero)
         return value, nonzero
 
+    def latest_after(p: z3.ExprRef, a: z3.ExprRef, d: z3.ExprRef) -> z3.ExprRef:
+        value, _ = latest(a, d)
+        return If(p == j, value, s.latest(p, a, d))
+
+    def has_latest_after(p: z3.ExprRef, a: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        _, nonzero = latest(a, d)
+        return If(p == j, nonzero, s.has_latest(p, a, d))
+
     def advances_SR(a: z3.ExprRef) -> z3.BoolRef:
         return steps("d3", And(a == i, Not(And(s.has_SR(j, i), before(M, s.SR(j, i))))), BoolVal(False))
 
@@ -179,8 +187,8 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
         s,
         got=lambda p, m: Or(s.got(p, m), And(p == j, m == M)),
         known=lambda p, m: Or(s.known(p, m), And(p == j, up_to(m, M))),
-        latest=lambda p, a, d: If(p == j, latest(a, d)[0], s.latest(p, a, d)),
-        has_latest=lambda p, a, d: If(p == j, latest(a, d)[1], s.has_latest(p, a, d)),
+        latest=latest_after,
+        has_latest=has_latest_after,
         SR=lambda p, a: If(And(p == j, advances_SR(a)), M, s.SR(p, a)),
         has_SR=lambda p, a: Or(s.has_SR(p, a), And(p == j, advances_SR(a))),
     )

@@ -123,9 +123,10 @@ PAST_AFTER = {
 }
 """The past of ME after each step."""
 
+_sender, _number, _destination = DEST.axes
 BROADCAST_DEFINITIONS = {
-    DEST: and_(le(ONE, DEST.axes[1]), smt.not_(eq(DEST.axes[0], DEST.axes[2]))),
-    **{symbol: ite(eq(DEST.axes[0], DEST.axes[2]), ZERO, DEST.axes[1]) for symbol in (LATEST, COUNT_TO)},
+    DEST: and_(le(ONE, _number), smt.not_(eq(_sender, _destination))),
+    **{symbol: ite(eq(_sender, _destination), ZERO, _number) for symbol in (LATEST, COUNT_TO)},
 }
 """Closed forms of these functions if every message is a broadcast."""
 

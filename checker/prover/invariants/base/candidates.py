@@ -23,6 +23,8 @@ from .templates import Slot, Template
 
 SAMPLE_POINTS = 700
 """The number of sample points at which the templates of a slot are evaluated."""
+MARGIN = 20
+"""How far from its sampled value a number without a bound is taken to range, so that the gain of a bound is finite."""
 
 
 @dataclass(frozen=True)
@@ -46,6 +48,13 @@ class Bound(NamedTuple):
     high: Any
 
 
+class Restricted(NamedTuple):
+    """A candidate about some indices only, such as k = d, with the mask of the sample points that have such indices."""
+
+    conjunct: Conjunct
+    region: Any
+
+
 class CandidateGenerator:
     """Generates the candidates for one slot. Booleans count as 0 or 1, so that an implication is a bound too."""
 
@@ -60,7 +69,7 @@ class CandidateGenerator:
         self.values = self._evaluate_at_points(slot.value)
         self.cases = [(case, self._evaluate_at_points(case.term) > 0) for case in templates.case_splits(slot)]
         self.bounds: list[Bound] = []
-        self._predicates: list[tuple[Conjunct, Any]] = []
+        self._predicates: list[Restricted] = []
         self._sample_verdicts: dict[Conjunct, bool] = {}
         if custom_templates is not None:
             to_try = list(custom_templates)
@@ -99,15 +108,16 @@ class CandidateGenerator:
             )
         return self._values_at_points[term]
 
-    def _restrict_to_cases(self, holds: Any, term: Term, text: str) -> Iterator[tuple[Conjunct, Any]]:
+    def _restrict_to_cases(self, holds: Any, term: Term, text: str) -> Iterator[Restricted]:
         """Yield `term` as a candidate for each case (such as k = d) in which it holds, with the mask of its points."""
         slot = self.slot
         for case, region in self.cases:
             if region.any() and holds[region].all():
                 formula = smt.forall(slot.symbol.axes, smt.implies(smt.and_(slot.present, case.term), term))
-                yield Conjunct(slot.holder, formula, case.text + text, term, bool(case.text) and term.op != "="), region
+                is_doubtful = bool(case.text) and term.op != "="
+                yield Restricted(Conjunct(slot.holder, formula, case.text + text, term, is_doubtful), region)
 
-    def _check_statement(self, template: Template) -> list[tuple[Conjunct, Any]]:
+    def _check_statement(self, template: Template) -> list[Restricted]:
         """Return the candidates of a template that is a complete statement, each with its mask of sample points."""
         holds = self._evaluate_at_points(template.term) > 0
         return list(self._restrict_to_cases(holds, template.term, f"{self.slot.text} {template.text}"))
@@ -150,7 +160,7 @@ class CandidateGenerator:
         """Greedily select a few candidates that constrain the samples as tightly as all that are not `dropped`."""
         if exact := self._find_exact(dropped):
             return [exact]
-        margin = (0, 1) if self.slot.symbol.sort == BOOL else (self.values - 20, self.values + 20)
+        margin = (0, 1) if self.slot.symbol.sort == BOOL else (self.values - MARGIN, self.values + MARGIN)
         low, high = (np.zeros_like(self.values) + side for side in margin)
         remaining = [bound for bound in self.bounds if bound.conjunct.template not in dropped]
         if len(remaining) < len(self.bounds) and self.slot.symbol.sort == BOOL:  # try the two directions apart now
@@ -161,10 +171,11 @@ class CandidateGenerator:
             best = remaining[int(np.argmax(gains))]
             remaining = [b for b, gain in zip(remaining, gains, strict=True) if gain > 0 and b is not best]
             if max(gains) > 0 and self._holds_in_samples(best.conjunct):
-                chosen += [best.conjunct] * all(best.conjunct.formula is not conjunct.formula for conjunct in chosen)
+                if all(best.conjunct.formula is not conjunct.formula for conjunct in chosen):
+                    chosen.append(best.conjunct)
                 low, high = np.maximum(low, best.low), np.minimum(high, best.high)
         is_loose = (low < high) & (self.values != 0)
-        for conjunct, region in sorted(self._predicates, key=lambda one: -one[1].sum()):
+        for conjunct, region in sorted(self._predicates, key=lambda one: -one.region.sum()):  # the widest first
             if conjunct.template not in dropped and (is_loose & region).any() and self._holds_in_samples(conjunct):
                 chosen.append(conjunct)
                 is_loose &= ~region

@@ -35,7 +35,8 @@ _NEXT_NUMBER = smt.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
 def counts_events(algorithm: SymbolicAlgorithm) -> bool:
     """Return whether a counter of the state grows in every step, and message numbers serve only as identifiers."""
     for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
-        any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(DEST.axes[2])}
+        *_, destination = DEST.axes
+        any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(destination)}
         for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
             reads_other_message = any(read.args[:2] != (sender, NUMBER) for read in smt.find_applications(term, [DEST]))
             if reads_other_message or NUMBER in smt.expand(term, any_dests).free:
@@ -71,7 +72,7 @@ def _renumber_message(message: Message, before: Past) -> Message:
 def _renumber_past(past: Past) -> Past:
     """Number the sends of a past as events, and add the sends to nobody, whose own pasts stay empty."""
     renumbered = [Sent(_renumber_message(one.message, one.past), _renumber_past(one.past)) for one in past.sent]
-    events = Counter([*(one.id[0] for one in renumbered), *(p for _, p in past.delivered)])
+    events = Counter([*(one.message.sender for one in renumbered), *(p for _, p in past.delivered)])
     sends = {x.id for x in renumbered}
     deliveries = {(p, t) for p, count in events.items() for t in range(1, count + 1)} - sends
     return Past(frozenset([*renumbered, *(Sent(Message(p, t, frozenset()), Past()) for p, t in deliveries)]))
@@ -83,15 +84,17 @@ def interpret_with_events(
 ) -> Interpretation:  # fmt: skip
     """Like `build_interpretation` for one state or one copy, but with messages numbered as events."""
     if state is not None:
-        holder, owner = STATE, state[0]
-        result = build_interpretation(algorithm, processes, (*state[:2], _renumber_past(state[2])))
+        holder, (owner, value, past) = STATE, state
+        result = build_interpretation(algorithm, processes, (owner, value, _renumber_past(past)))
     else:
         assert copy is not None
-        packet = copy[0]._replace(message=_renumber_message(copy[0].message, copy[1]))
+        packet, past = copy
         holder, owner = CONTROL, packet.sender
-        result = build_interpretation(algorithm, processes, copy=(packet, _renumber_past(copy[1])))
+        packet = packet._replace(message=_renumber_message(packet.message, past))
+        result = build_interpretation(algorithm, processes, copy=(packet, _renumber_past(past)))
     known, *_, followed = axioms.past_symbols(holder)  # the owner's last event is a send, which follows all others
-    result.tables[followed] = {at: count - (at == (owner,)) for at, count in result.tables[known].items()}
+    counts = result.tables[known].items()
+    result.tables[followed] = {(p,): count - 1 if p == owner else count for (p,), count in counts}
     return result
 
 

@@ -19,6 +19,8 @@ RESOURCE_LIMITS = (100_000, 300_000, 1_000_000, 2_000_000)
 """Z3's resource limit for each successive attempt at a condition. Each attempt uses another seed."""
 MAX_UNDECIDED = 10
 """How many seeds may hit the resource limit for each seed that must confirm a condition."""
+FIRST_RECHECK_SEED = 100
+"""The seeds of `recheck` start above all that the search uses."""
 MAX_DROPPED = 10
 """The search gives up after dropping this many candidates."""
 
@@ -123,7 +125,7 @@ class InvariantSearch:
 
         def follows(one: Condition) -> bool | None:
             usable = tuple(dict.fromkeys(x for x in conjuncts if x.holder in one.holders))
-            return self._solve(one, usable, 0, RESOURCE_LIMITS[0])[0]
+            return self._solve(one, usable, 0, RESOURCE_LIMITS[0]).follows
 
         return any(all(map(follows, group)) for group in self.conditions.vacuity_checks)
 
@@ -151,9 +153,11 @@ class InvariantSearch:
                 undecided = answers.count(None)
                 if False in answers or undecided >= MAX_UNDECIDED * (1 + answers.count(True)):
                     return condition
+                # Z3's time varies widely between seeds, so many short tries beat a long one: the limit grows only
+                # after every four failures. Tries alternate between the few conjuncts used before and all of them.
                 limit = RESOURCE_LIMITS[-1] * (1 + undecided // 4) // 2
                 conjuncts = usable if undecided % 2 else used
-                answers.append(self._solve(condition, conjuncts, 100 + len(answers), limit).follows)
+                answers.append(self._solve(condition, conjuncts, FIRST_RECHECK_SEED + len(answers), limit).follows)
                 if answers[-1] and answers.count(True) == 1:
                     self.confirmed[condition] = conjuncts
             if None in answers:

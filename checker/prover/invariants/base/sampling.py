@@ -51,9 +51,10 @@ def build_interpretation(
     variables: dict[Term, int] = {}
     pasts: dict[Message, Past] = {}
     if state is not None:
-        variables[ME], value, past = state
+        process, value, past = state
+        variables[ME] = process
         tabulate(algorithm.state, value, STATE, tables)
-        tables |= _tabulate_past(STATE, past, state[0])
+        tables |= _tabulate_past(STATE, past, process)
         pasts |= {one.message: one.past for one in past.sent}
         if sent is not None:
             pasts[sent], variables[NUMBER] = past, sent.number
@@ -69,7 +70,7 @@ def build_interpretation(
             tables[DEST][k, t, d] = d in dests
             tables[CLOCK][k, t, d] = before.get((d,), 0)
             tables[LATEST][k, t, d] = t if d in dests else tables[LATEST].get((k, t - 1, d), 0)
-            tables[COUNT_TO][k, t, d] = tables[COUNT_TO].get((k, t - 1, d), 0) + (d in dests)
+            tables[COUNT_TO][k, t, d] = tables[COUNT_TO].get((k, t - 1, d), 0) + (1 if d in dests else 0)
     if has_groups(algorithm.state, algorithm.control):
         tables |= axioms.tabulate_counters(pasts)
     numbers = sorted({0} | collect_integers(tables) | collect_integers(results or {}))
@@ -204,6 +205,7 @@ class RandomWalk:
         self.receive_bias, self.unicast_bias = rng.choice((0.5, 2, 4)), rng.choice((0.0, 2.0))
         self.run, self.algorithm, self.samples, self.rng = run, algorithm, samples, rng
         self.process_count, self.schedule = run.bounds.processes, list[SendEvent | ReceiveEvent]()
+        # A third of the channels are ten times slower, so that causal chains overtake their messages.
         self.speed = {(p, q): rng.choice((1, 10, 10)) for p in run.processes for q in run.processes}
         for p in run.processes:
             self._compare(algorithm.start, p, (Step(run.states[p]),))

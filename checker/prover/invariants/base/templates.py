@@ -65,7 +65,11 @@ class Slot:
 
 def choose_letters(sorts: tuple[str, ...]) -> tuple[str, ...]:
     """Return distinct names for variables of these sorts."""
-    return tuple((LETTERS[s][sorts[:i].count(s) :][:1] or f"x{i}") for i, s in enumerate(sorts))
+    names = []
+    for position, sort in enumerate(sorts):
+        used = sorts[:position].count(sort)
+        names.append(LETTERS[sort][used] if used < len(LETTERS[sort]) else f"x{position}")
+    return tuple(names)
 
 
 def find_slots(
@@ -95,11 +99,8 @@ def find_slots(
         sorts = (*takes, *(key.sort for key in shape.keys().values()))
         key = ", ".join(choose_letters(sorts)[len(takes) :])
         membership = f"{text} has ({key})" if "," in key else f"{text} has {key or 'an entry'}"
-        yield (
-            slot := Slot(
-                holder, Symbol(path, sorts, BOOL), present, membership, choose_letters(sorts), shape.kind is dict
-            )
-        )
+        slot = Slot(holder, Symbol(path, sorts, BOOL), present, membership, choose_letters(sorts), shape.kind is dict)
+        yield slot
         yield from find_slots(non_key_shape(shape), f"{path}.entry", f"{text}[{key}]", sorts, and_(present, slot.value))
 
 
@@ -180,10 +181,32 @@ def known_message_templates(slot: Slot) -> Iterator[Template]:
         yield Template(smt.implies(slot.value, past.has(k, t)), f"only if {K}.{T} is {word}")
 
 
+class _NamedMessage(NamedTuple):
+    """A message that the indices of a slot may identify: message `number` of `sender`, printed as `text`."""
+
+    sender: Term
+    number: Term
+    text: str
+
+
 def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
-    """Yield the formulas that a flag or a set membership may imply, or be implied by."""
+    """Yield the formulas that a flag or a set membership may imply, or be implied by, simplest first."""
     yield Template(smt.FALSE, "never")
     yield Template(smt.TRUE, "always")
+    yield from _group_templates(slot)
+    # An integer index may be a count, or together with a process index it may identify a message.
+    yield from _count_index_templates(slot, load)
+    messages = _indexed_messages(slot)
+    yield from _message_templates(slot, messages)
+    if slot.symbol.name.endswith(".test") or slot.is_dict:  # None, or a missing key, often stands for a count of 0
+        for count in _exact_counts(slot, load):
+            yield Template(le(smt.ONE, count.term), f"{count.text} is not 0")
+    if not messages:
+        yield from _some_message_templates(slot)
+
+
+def _group_templates(slot: Slot) -> Iterator[Template]:
+    """Yield statements about an index that is a set of processes."""
     for g, G in slot.axes(smt.GROUP).items():
         p, q = smt.fresh(PROCESS), smt.fresh(PROCESS)
         has_two_members = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
@@ -192,18 +215,36 @@ def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
         for word, past in PASTS[slot.holder].items():
             has_message = exists([p], le(smt.ONE, LATEST_IN(p, past.known(p), g)))
             yield Template(has_message, f"some {word} message is in the group {G}")
-    # An integer index may be a count, or together with a process index it may identify a message.
-    senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
-    messages = [(k, t, f"{K}.{T}" if len(K) == 1 else f"message {T} of {K}")
-                for t, T in slot.axes(INT).items() for k, K in senders.items()]  # fmt: skip
+
+
+def _exact_counts(slot: Slot, load: str) -> Iterator[Template]:
+    """Yield the `integer_templates` that are neither 0 nor a mere bound."""
+    return (one for one in integer_templates(slot, load) if not one.when and one.term is not smt.ZERO)
+
+
+def _count_index_templates(slot: Slot, load: str) -> Iterator[Template]:
+    """Yield comparisons of an integer index with the counts of the past."""
     for t, T in slot.axes(INT).items():
         yield Template(le(smt.ZERO, t), f"{T} is not negative")
-        for term, text, when in integer_templates(slot, load):
-            if not when and term is not smt.ZERO:
-                yield Template(within(t, term), f"{T} is from 1 to {text}")
-                yield Template(le(t, term), f"{T} is at most {text}")
-                yield Template(eq(t, term), f"{T} is {text}")
-                yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+        for term, text, _ in _exact_counts(slot, load):
+            yield Template(within(t, term), f"{T} is from 1 to {text}")
+            yield Template(le(t, term), f"{T} is at most {text}")
+            yield Template(eq(t, term), f"{T} is {text}")
+            yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+
+
+def _indexed_messages(slot: Slot) -> list[_NamedMessage]:
+    """Return the messages that the indices may identify. With two process indices, one is taken to be the sender."""
+    senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
+    return [
+        _NamedMessage(k, t, f"{K}.{T}" if len(K) == 1 else f"message {T} of {K}")
+        for t, T in slot.axes(INT).items()
+        for k, K in senders.items()
+    ]
+
+
+def _message_templates(slot: Slot, messages: Sequence[_NamedMessage]) -> Iterator[Template]:
+    """Yield statements about each of the messages, and then about each pair."""
     for k, t, M in messages:
         for word, past in PASTS[slot.holder].items():
             is_last = and_(past.has(k, t), smt.lt(past.followed(k), t))
@@ -218,14 +259,14 @@ def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
     for (k, t, M), (q, u, N) in permutations(messages, 2):
         if t is not u and k is not q:
             yield Template(within(t, CLOCK(q, u, k)), f"{M} is in the past of {N}")
-    for term, text, when in integer_templates(slot, load) if slot.symbol.name.endswith(".test") or slot.is_dict else ():
-        if not when and term is not smt.ZERO:
-            yield Template(le(smt.ONE, term), f"{text} is not 0")
+
+
+def _some_message_templates(slot: Slot) -> Iterator[Template]:
+    """Yield statements that some message exists, for a slot whose indices identify none."""
     word, past = next(iter(PASTS[slot.holder].items()))
-    # A slot whose indices identify no message may say that some message exists.
-    for k, K in () if messages else slot.axes(PROCESS).items():
+    for k, K in slot.axes(PROCESS).items():
         yield Template(smt.lt(past.followed(k), past.known(k)), f"some {word} message of {K} is followed by no other")
-    for d, D in () if messages else slot.processes.items():
+    for d, D in slot.processes.items():
         q, t = smt.fresh(PROCESS), smt.fresh(INT)
         for k, M in ((q, "some message"), *((k, f"some message of {K}") for k, K in slot.processes.items())):
             yield from (Template(exists([q, t], x.term), x.text) for x in _destination_templates(slot, k, t, d, M, D))

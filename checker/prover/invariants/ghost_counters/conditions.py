@@ -126,7 +126,7 @@ class GhostCondition(Condition):
     @property
     def holders(self) -> tuple[str, ...]:
         """What the conjuncts that it may assume can be about; this includes the signal, if one is received."""
-        return super().holders + (SIGNAL,) * (self.kind is not None)
+        return super().holders if self.kind is None else (*super().holders, SIGNAL)
 
 
 class Effect(NamedTuple):
@@ -179,7 +179,10 @@ class GhostConditions(Theory):
         now = {"start": ghost.START, "receive": NOW.after_delivery()}.get(name, NOW)
         signals = [[one] for one in move.transmissions if one.kind is not None]
         copies = [one for one in move.transmissions if one.kind is None]
-        for group in signals if name != "send" else [*signals, copies] if self.signals_first else [copies, *signals]:
+        groups = signals  # the packets that leave together, in the order in which they are counted
+        if name == "send":
+            groups = [*signals, copies] if self.signals_first else [copies, *signals]
+        for group in groups:
             effect.departures.extend((one, now) for one in group)
             is_receiver = partial(DEST.__call__, ME, NUMBER) if group is copies else partial(_transmits_to, group)
             now = now.after_send(ME) if group is copies else now.after_packets(ME, is_receiver)
@@ -203,7 +206,8 @@ class GhostConditions(Theory):
         """Build a condition about a step that is taken and does not violate causal order."""
         needs_pasts = ghost.PACKET_PAST in goal.symbols or goal is smt.FALSE
         packet_pasts = self.compute_effect(handler, move).packet_pasts if needs_pasts else ()
-        given = [move.guard, *[network.DELIVERABLE] * (handler.name == "receive"), *packet_pasts, *assumed]
+        in_causal_order = [network.DELIVERABLE] if handler.name == "receive" else []
+        given = [move.guard, *in_causal_order, *packet_pasts, *assumed]
         return self._call_condition(handler, given, goal, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
@@ -300,11 +304,14 @@ class GhostConditions(Theory):
 
     def relevant_axioms(self, condition: Condition, symbols: frozenset[Symbol]) -> list[Term]:
         """Return those axioms of pasts and ghost counters that mention only the functions that occur."""
-        symbols |= {DEST, smt.PROCESS_COUNT.data, *_PASTS_AS_COUNTERS, ghost.counter_symbols("now")[1]}
-        symbols |= set() if symbols.isdisjoint({ghost.PACKET_PAST, TAKEN}) else {*_packets}
+        _, known_now, _, _ = ghost.counter_symbols("now")
+        symbols |= {DEST, smt.PROCESS_COUNT.data, *_PASTS_AS_COUNTERS, known_now}
+        if symbols & {ghost.PACKET_PAST, TAKEN}:
+            symbols |= {*_packets}
         for related in _RELATED_SYMBOLS:
-            symbols |= related if symbols & related else set()
-        load = self.load.replace("broad", "multi")
+            if symbols & related:
+                symbols |= related
+        load = "multicast" if self.load == "broadcast" else self.load  # one more axiom below makes it a broadcast
         found = [*self._axioms(condition.step, load), *ghost.ghost_axioms(condition.step)]
         if self.load == "broadcast":
             found.append(forall([k, t, d], eq(DEST(k, t, d), self.specialise(DEST(k, t, d)))))

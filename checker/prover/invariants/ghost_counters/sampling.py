@@ -6,7 +6,6 @@ one destination) or a signal (a control message). A sample is an interpretation:
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from random import Random
 from typing import Any
@@ -97,7 +96,9 @@ class GhostObserver(network.IteratingObserver):
         return calls.receive(state, packet) if isinstance(packet, Packet) else calls.signal(state, packet)
 
     def _channel_position(self, transit: Transit) -> int:
-        return self.at_departure[transit.number][counter_symbols("then")[0]].get(transit.packet[:2], 0) + 1
+        packets_before, *_ = counter_symbols("then")
+        channel = transit.packet.sender, transit.packet.to
+        return self.at_departure[transit.number][packets_before].get(channel, 0) + 1
 
     def interpret(self, p: int | None = None, transit: Transit | None = None) -> Interpretation:
         """Build the interpretation of a process, of a packet in transit, or of both."""
@@ -137,7 +138,8 @@ class GhostObserver(network.IteratingObserver):
             tokens = sum(self.find_handler(None, one).kind in token.kinds for one in run.in_transit.values())
             for p, state in run.states.items():
                 tabulate(self.protocol.state, state, STATE, tables := Tables())
-                tokens += bool(Interpretation(len(run.processes), [], tables, {ME: p}).evaluate(token.held))
+                if Interpretation(len(run.processes), [], tables, {ME: p}).evaluate(token.held):
+                    tokens += 1
             yield SYSTEM, Interpretation(len(run.processes), [], {AT_MOST_ONE_TOKEN: {(): tokens <= 1}}, {})
 
     def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
@@ -148,12 +150,12 @@ class GhostObserver(network.IteratingObserver):
 
         def successors(one: Handler, result: StepEffect) -> Iterator[StepEffect]:
             other = self.fork()
-            other.run.locals[p] = other.run.locals[p]._replace(state=result[0])
+            other.run.locals[p] = other.run.locals[p]._replace(state=result.state)
             call = other.interpret_call(p, arg, tuple(target))
-            for state, packets, delivered in evaluate_steps(self.protocol, one, call, samples):
-                combined = Counter(dict(result[1])) + Counter(dict(packets))
-                if any(combined <= Counter(dict(step[1])) for step in target):
-                    yield state, frozenset(combined.items()), result[2] + delivered
+            for further in evaluate_steps(self.protocol, one, call, samples):
+                combined = result.packet_counts + further.packet_counts
+                if any(combined <= step.packet_counts for step in target):
+                    yield StepEffect(further.state, frozenset(combined.items()), result.delivered + further.delivered)
 
         def closure(name: str, results: list[StepEffect]) -> list[StepEffect]:
             """Extend the partial steps by any number of recursive calls of the handlers with this name."""
@@ -163,7 +165,7 @@ class GhostObserver(network.IteratingObserver):
                 results += {x for one in iterations if one.name == name for x in successors(one, result)} - set(results)
             return results
 
-        before = closure(RECURSION_BEFORE, [(to_immutable(self.run.states[p]), frozenset(), ())])
+        before = closure(RECURSION_BEFORE, [StepEffect(to_immutable(self.run.states[p]), frozenset(), ())])
         return target <= set(closure(RECURSION_AFTER, [x for result in before for x in successors(handler, result)]))
 
 
@@ -182,9 +184,10 @@ def sample_with_counters(
         observer = GhostObserver(loaded, conditions, run_bounds)
         found = list(observer.interpret_all([1], ()))
         for before, taken, p in checked_steps(observer, seed, samples, on_progress):
-            signal_steps += (has_signal := any(not one.sent for one in taken.transmitted))
-            if seed >= len(COMPARED_RUNS) and has_signal and signal_steps <= MIN_SIGNAL_STEPS:
-                compare_calls(before, taken, p, samples)
+            if any(not one.sent for one in taken.transmitted):
+                signal_steps += 1
+                if seed >= len(COMPARED_RUNS) and signal_steps <= MIN_SIGNAL_STEPS:
+                    compare_calls(before, taken, p, samples)
             found += observer.interpret_all([p], taken.transmitted)
             if observer.counters.get(MESSAGES) == {(): run_bounds.sends} and not observer.run.undelivered():
                 break

@@ -47,7 +47,8 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
     def __init__(self, problem: Problem, conditions: GhostConditions, on_progress: Callable[[str], None]) -> None:
         super().__init__(problem, conditions.protocol, on_progress)
         self.conditions, self.notes = conditions, NOTES
-        self.lemmas = [TERMINATION_HYPOTHESIS] * any(one.name in ITERATION_STEPS for one in self.encoding.handlers)
+        if any(one.name in ITERATION_STEPS for one in self.encoding.handlers):
+            self.lemmas = [TERMINATION_HYPOTHESIS]
 
     def is_local(self, conjunct: Conjunct) -> bool:
         """Return False: the causal pasts that `check` computes do not count signals."""

@@ -44,7 +44,7 @@ class GhostCandidateGenerator:
         )
         for loop in (loop for loop in protocol.loops if not loop.choices):
             iterations = or_(*(exists(move.bound, move.guard) for move in loop.moves if move.next_loop))
-            text = f"between calls, the loop in line {loop.location[1]} has nothing to do"
+            text = f"between calls, the loop in line {loop.line} has nothing to do"
             self._other_candidates.append(Conjunct(STATE, implies(IDLE(), not_(iterations)), text))
         for kind, shape in enumerate(protocol.signals):
             name = SIGNAL if len(protocol.signals) == 1 else f"{SIGNAL} {format_shape(shape, iter(lambda: '_', ''))}"

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from ...smt import terms as smt
 from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
@@ -46,18 +47,25 @@ def to_global(term: Term) -> Term:
     of_state, of_copy = (past_symbols(holder)[0] for holder in (STATE, CONTROL))
     definitions = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(*THIS[:2], KNOWN.axes[0])}
     for symbol in term.symbols:
-        if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.name.partition(".")[0]):
+        if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.role):
             definitions[symbol] = global_symbol(symbol)(*at, *symbol.axes)
     return smt.expand(term, definitions)
 
 
-def signal_symbols(protocol: SymbolicProtocol, kind: int) -> tuple[Symbol, Symbol]:
+class SignalSymbols(NamedTuple):
+    """The predicates "at least one" and "at least two such signals are in transit"."""
+
+    one: Symbol
+    several: Symbol
+
+
+def signal_symbols(protocol: SymbolicProtocol, kind: int) -> SignalSymbols:
     """Return the predicates "one" and "several signals of this kind are in transit", by sender, receiver and numbers.
 
     The vectors and sets in a signal are not tracked: the proof treats them as arbitrary.
     """
     takes = (PROCESS, PROCESS, *(key.sort for key in Entries(set, protocol.signals[kind]).keys().values()))
-    return Symbol(f"one of kind {kind}", takes, BOOL), Symbol(f"several of kind {kind}", takes, BOOL)
+    return SignalSymbols(Symbol(f"one of kind {kind}", takes, BOOL), Symbol(f"several of kind {kind}", takes, BOOL))
 
 
 def sent(k: Term, t: Term, d: Term) -> Term:
@@ -100,8 +108,8 @@ def call_hypotheses(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term,
     """Return the formulas that hold whenever the handler's method is called."""
     queue_heads = tuple(choice.formula for choice in handler.choices)
     if handler.kind is not None:
-        return (*queue_heads, signal_symbols(protocol, handler.kind)[0](*received_signal_key(protocol, handler.kind)))
-    from_transmitter = [eq(FROM, TRANSMITTER(*THIS))] * protocol.relays
+        return (*queue_heads, signal_symbols(protocol, handler.kind).one(*received_signal_key(protocol, handler.kind)))
+    from_transmitter = [eq(FROM, TRANSMITTER(*THIS))] if protocol.relays else []
     return (*queue_heads, IN_TRANSIT, *from_transmitter) if handler.name == "receive" else queue_heads
 
 
@@ -141,9 +149,10 @@ class Transition:
             updates[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
         if name == "receive":
             updates[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS))
-        pair = OLDER.axes
-        first_left_earlier = and_(TRANSMITTED(*pair[:2], pair[4]), self._transmits(pair[2:]))
-        updates[OLDER] = or_(OLDER(*pair), first_left_earlier, transmits_in_order(self.move))
+        first_sender, first_number, second_sender, second_number, receiver = OLDER.axes
+        second_leaves = self._transmits((second_sender, second_number, receiver))
+        first_left_earlier = and_(TRANSMITTED(first_sender, first_number, receiver), second_leaves)
+        updates[OLDER] = or_(OLDER(*OLDER.axes), first_left_earlier, transmits_in_order(self.move))
         return updates | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
 
     def _transmits(self, copy: tuple[Term, ...]) -> Term:
@@ -154,7 +163,7 @@ class Transition:
         symbols = signal_symbols(protocol, kind)
         if self.handler.name == "start":
             return dict.fromkeys(symbols, smt.FALSE)
-        key = symbols[0].axes
+        key = symbols.one.axes
         one, several = (symbol(*key) for symbol in symbols)
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
             is_taken = smt.all_equal(key, received_signal_key(protocol, kind))
@@ -162,8 +171,8 @@ class Transition:
         transmitted = find_transmissions(self.move, kind, key)
         is_sent = or_(*(exists(b.bound, b.test) for b in transmitted))
         return {
-            symbols[0]: or_(one, is_sent),
-            symbols[1]: or_(several, and_(one, is_sent), sym.has_several(transmitted)),
+            symbols.one: or_(one, is_sent),
+            symbols.several: or_(several, and_(one, is_sent), sym.has_several(transmitted)),
         }
 
     @property
@@ -191,10 +200,9 @@ def transmits_in_order(move: Move) -> Term:
     *first, q, u, d = OLDER.axes
     firsts, seconds = find_transmissions(move, None, (*first, d)), find_transmissions(move, None, (q, u, d))
     return or_(*(
-        exists(a.bound + b.bound, and_(a.test, b.test, order))
+        exists(a.bound + b.bound, and_(a.test, b.test, smt.TRUE if i < j else a.is_ahead_of(b)))
         for i, a in enumerate(firsts if sym.is_ordered(move.packets) else ())
-        for j, b in enumerate(seconds[i:])
-        for order in [smt.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else smt.FALSE]
+        for j, b in enumerate(seconds[i:], i)
     ))  # fmt: skip
 
 

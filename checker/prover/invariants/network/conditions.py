@@ -106,7 +106,10 @@ class NetworkConditions(Theory):
         """Yield the formulas that hold when a step is taken without violating causal order."""
         handler = step.handler
         yield from (step.case, *_has_destination(step.move))
-        yield from [HELD] * (handler.name != "receive") + [network.DELIVERABLE] if step.delivers else ()
+        if step.delivers:
+            if handler.name != "receive":
+                yield HELD
+            yield network.DELIVERABLE
         if self.is_fifo and handler.name == "receive" and not handler.choices:
             origin = k if self.protocol.relays else SENDER
             older = and_(TRANSMITTED(SENDER, t, ME), smt.lt(t, NUMBER)) if self.is_prompt else OLDER(origin, t, *THIS)
@@ -170,19 +173,8 @@ class NetworkConditions(Theory):
         fifo, progress = self.is_fifo, smt.FALSE
         signals_may_wait = self.protocol.is_stepwise and not fifo
         if has_buffers:
-            count = len(signal_handlers) if _signals_die_out(signal_handlers) else 0
-            kinds = [network.signal_symbols(self.protocol, kind)[0] for kind in range(count)]
-            progress = or_(internal.enabled, *(exists(one.axes, one(*one.axes)) for one in kinds))
-            if signals_may_wait and kinds:
-                ready = (exists([ME], self.globalise(can_receive_signal(self.protocol, h))) for h in signal_handlers)
-                progress = or_(internal.enabled, *ready)
-            if self.protocol.relays:
-                progress = or_(progress, exists([k, t, d], and_(TRANSMITTED(k, t, d), not_(ARRIVED(k, t, d)))))
-            if timer := self.protocol.is_stepwise and has_timer(self.protocol):
-                yield from (self._step_condition(*one) for one in timer_conditions(self.protocol, self.steps))
-            for move in () if timer else internal.moves:
-                goal, given = moves_message(move), [move.guard, *_has_destination(move)]
-                yield self._call_condition(internal, given, goal, "each internal step transmits or delivers a message")
+            progress = self._can_progress(signal_handlers, signals_may_wait)
+            yield from self._internal_steps_cease_conditions()
         for handler in signal_handlers if (has_buffers or fifo) and not signals_may_wait else ():
             yield self._call_condition(handler, [], handler.enabled, "a signal never waits")
         if self.protocol.relays or (fifo and (not self.is_prompt or (has_buffers and signal_handlers))):
@@ -202,6 +194,29 @@ class NetworkConditions(Theory):
             not_(TRANSMITTED(ME, NUMBER, TO)),
         ]
         yield self._call_condition(internal, [*unsent, *self.loops_blocked], progress, text + "is transmitted")
+
+    def _can_progress(self, signal_handlers: list[Handler], signals_may_wait: bool) -> Term:
+        """Return the formula "a step is possible that cannot be repeated for ever", which excludes being stuck."""
+        ways = [self.protocol.handler("internal").enabled]
+        for kind, handler in enumerate(signal_handlers if _signals_die_out(signal_handlers) else ()):
+            if signals_may_wait:
+                ways.append(exists([ME], self.globalise(can_receive_signal(self.protocol, handler))))
+            else:
+                in_transit = network.signal_symbols(self.protocol, kind).one
+                ways.append(exists(in_transit.axes, in_transit(*in_transit.axes)))
+        if self.protocol.relays:
+            ways.append(exists([k, t, d], and_(TRANSMITTED(k, t, d), not_(ARRIVED(k, t, d)))))
+        return or_(*ways)
+
+    def _internal_steps_cease_conditions(self) -> Iterator[Condition]:
+        """Yield the conditions that a run with finitely many sends has finitely many internal steps."""
+        if self.protocol.is_stepwise and has_timer(self.protocol):
+            yield from (self._step_condition(*one) for one in timer_conditions(self.protocol, self.steps))
+            return
+        internal = self.protocol.handler("internal")
+        for move in internal.moves:
+            goal, given = moves_message(move), [move.guard, *_has_destination(move)]
+            yield self._call_condition(internal, given, goal, "each internal step transmits or delivers a message")
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
         """Yield the induction steps for a conjunct about the whole system, one state, or the metadata of a copy."""
@@ -247,12 +262,15 @@ class NetworkConditions(Theory):
         given = list(condition.assumed)
         if is_local := any(c.holder != SYSTEM for c in conjuncts) or not symbols.isdisjoint(base.COUNTERS):
             symbols |= {base.LATEST}
-            given += [base.DELIVERABLE] * (network.DELIVERABLE in given)
+            if network.DELIVERABLE in given:
+                given.append(base.DELIVERABLE)
         is_global = any(conjunct.holder == SYSTEM for conjunct in conjuncts)
         is_global |= not condition.goal.symbols.isdisjoint({KNOWN, TRANSMITTED, ARRIVED})
         if is_global or not is_local:
             given += self.basic_invariants.values() if condition.step != "start" else ()
-            given += [NOT_ALONE] + [base.SEND_HAS_OWN_PAST] * (condition.step == "send")
+            given.append(NOT_ALONE)
+            if condition.step == "send":
+                given.append(base.SEND_HAS_OWN_PAST)
         else:
             given = [x for x in given if x is not network.DELIVERABLE]
         given = [*self.relevant_axioms(condition, symbols), *given]
@@ -450,7 +468,7 @@ def blocked_conditions(loop: Handler, steps: Iterable[Transition]) -> Iterator[S
         running = (step.handler, step.move.next_loop)
         before, after = (_cannot_iterate(loop, arguments if one is loop else None) for one in running)
         assumed = [] if step.handler.name == "start" else [_as_hypothesis(loop, before)]
-        yield StepCondition(step, assumed, _as_goal_after(step, loop, after), LOOP_BLOCKED.format(loop.location[1]))
+        yield StepCondition(step, assumed, _as_goal_after(step, loop, after), LOOP_BLOCKED.format(loop.line))
 
 
 def has_timer(protocol: SymbolicProtocol) -> bool:

@@ -52,9 +52,10 @@ def extend_problem(
             )
             extended = None if original.loops else add_decoded_values(loaded.model, original, bounds.dests, channel)
         if extended and not has_groups(original.state, original.control):
-            loaded = replace(loaded, model=extended[0], labels=None, built_in=False)
-            samples = sample_protocol(loaded, extended[1], bounds, on_progress)
-            return replace(problem, calls=ModelCalls(loaded, bounds)), extended[1], samples
+            model, protocol = extended
+            loaded = replace(loaded, model=model, labels=None, built_in=False)
+            samples = sample_protocol(loaded, protocol, bounds, on_progress)
+            return replace(problem, calls=ModelCalls(loaded, bounds)), protocol, samples
     return None
 
 
@@ -62,7 +63,9 @@ def find_candidates(
     model: DecodingModel, protocol: SymbolicProtocol, interpretations: Sequence[Interpretation]
 ) -> tuple[list[Conjunct], list[str]]:
     """Return the candidates that hold in the sampled states, and the paths of fields that need no others."""
-    (own, rebuilt), skipped = protocol.state.parts, [REBUILT, protocol.state.parts[0].with_paths(OWN)[model.index][0]]
+    own, rebuilt = protocol.state.parts
+    decoded_field, _ = own.with_paths(OWN)[model.index]
+    skipped = [REBUILT, decoded_field]
     for path, shape in own.with_paths(OWN):
         if shape == rebuilt:
             name = path.removeprefix(f"{OWN}.")
@@ -70,7 +73,8 @@ def find_candidates(
             equality = Conjunct(STATE, sym.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT)), text)
             if holds_in_all(equality.formula, interpretations):
                 read = {s.name for one in protocol.handler("receive").obligations for s in one.formula.symbols}
-                return [equality], [*skipped, path, *[SENT] * all(not name.startswith(SENT) for name in read)]
+                needs_differences = any(name.startswith(SENT) for name in read)  # to show that `receive` cannot fail
+                return [equality], [*skipped, path] if needs_differences else [*skipped, path, SENT]
     return [c for c in _generate_candidates(protocol) if holds_in_all(c.formula, interpretations)], skipped
 
 
@@ -101,4 +105,5 @@ def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Itera
                 carries = smt.exists(cell.symbol.axes[len(axes) :], cell.value)
                 carries = smt.substitute(carries, {one.to: TO, NUMBER: smt.plus(STATE_PAST.known(ME), 1)})
                 if carries.free.keys() <= {ME, TO, *axes}:
-                    yield smt.expand(carries, {DEST: smt.eq(DEST.axes[2], TO)})
+                    *_, destination = DEST.axes
+                yield smt.expand(carries, {DEST: smt.eq(destination, TO)})

@@ -14,6 +14,7 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from functools import reduce
 from itertools import combinations, islice
 from operator import and_
+from typing import NamedTuple
 
 import numpy as np
 
@@ -34,6 +35,13 @@ Cube = tuple[int, ...]
 """A conjunction of literals that is never true: 2i stands for atom i, and 2i + 1 for its negation."""
 MAX_CUBES = 12_000
 """Longer clauses are not tried once this many shorter combinations occur in the samples."""
+
+
+class Clause(NamedTuple):
+    """A candidate with its cost. Cheap clauses are short and simple, and so more often inductive."""
+
+    cost: float
+    conjunct: Conjunct
 
 
 class ClauseCandidates:
@@ -69,14 +77,12 @@ class ClauseCandidates:
     def _cost(self, cube: Cube) -> float:
         return self.family.context.cost + sum(self.family.atoms[literal // 2].cost for literal in cube)
 
-    def find_excluding(
-        self, counterexample: InterpretationBatch, excluded: Container[Conjunct]
-    ) -> Iterator[tuple[float, Conjunct]]:
+    def find_excluding(self, counterexample: InterpretationBatch, excluded: Container[Conjunct]) -> Iterator[Clause]:
         """Yield the candidates that are false in the counterexample, each with its cost, cheapest first."""
         all_rows, masks = self._truth_masks([counterexample])
         for cube in self.cubes if all_rows else ():
             if reduce(and_, map(masks.__getitem__, cube), all_rows) and self._to_conjunct(cube) not in excluded:
-                yield self._cost(cube), self._to_conjunct(cube)
+                yield Clause(self._cost(cube), self._to_conjunct(cube))
 
     def _to_conjunct(self, cube: Cube) -> Conjunct:
         if cube not in self._conjuncts:
@@ -101,8 +107,10 @@ def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[C
     for length in range(1, size + 1):
         longer_seen_cubes = {}
         for cube, mask in seen_cubes.items() if len(seen_cubes) < MAX_CUBES else ():
-            for literal in range((cube[-1] | 1) + 1 if cube else 0, len(masks)):
+            next_atom = cube[-1] // 2 + 1 if cube else 0  # atoms ascend, so that each combination is built once
+            for literal in range(2 * next_atom, len(masks)):
                 joint = mask & masks[literal]
+                # A literal that excludes no sample adds nothing, to this cube or to any shorter part of it.
                 if joint != mask and (length < size or not joint):
                     longer = (*cube, literal)
                     if all(seen_cubes.get(part, joint) != joint for part in combinations(longer, length - 1)):
@@ -119,6 +127,12 @@ MAX_COUNTEREXAMPLES = 60
 """The maximum number of counterexamples to one condition that are excluded."""
 QUICK_RESOURCE_LIMIT = 40_000
 """Z3's resource limit for a first attempt, with the conjuncts that are already in use."""
+CLAUSES_PER_FAMILY, CLAUSES_PER_COUNTEREXAMPLE = 3, 5
+"""How many clauses that exclude a counterexample are added at once. Several save queries, and spare ones go later."""
+FAILURE_BUDGET, DROPPED_CLAUSE_COST, UNDECIDED_COST, DROPPED_TEMPLATE_COST = 30, 1, 3, 4
+"""The search gives up once the costs of its failures add up to the budget."""
+TEMPLATE_COST, DOUBTFUL_TEMPLATE_COST = 3, 12
+"""The cost of a candidate about one state or copy, on the scale of clauses. A doubtful one is the first to go."""
 TRIVIAL_CONJUNCT = Conjunct(SYSTEM, smt.TRUE, "")
 
 
@@ -142,6 +156,7 @@ class NetworkSearch(InvariantSearch):
             on_progress("generating candidates about the whole system")
             self.clauses.append(ClauseCandidates(family, samples, conditions.specialise))
         self._create_generators: Callable[[], list[CandidateGenerator]] | None = create_generators
+        # Processes are symmetric, so two can be fixed. A relayed copy may come back to its sender, however.
         fixed = {ME: 1} if conditions.protocol.relays else {ME: 1, SENDER: 2}
         self._scopes = [SmallScope(*size, fixed, deadline) for size in SCOPES]
         self._costs: dict[Conjunct, float] = {}
@@ -150,7 +165,8 @@ class NetworkSearch(InvariantSearch):
         """Return whether too much has failed to continue. A dropped clause counts little, as there are many."""
         results = self._solver_results.items()
         undecided = sum(result.follows is None and limit >= RESOURCE_LIMITS[-1] for (*_, limit), result in results)
-        return 3 * undecided + sum(1 if c.holder == SYSTEM else 4 for c in self.dropped) >= 30 * self.effort
+        dropped = sum(DROPPED_CLAUSE_COST if c.holder == SYSTEM else DROPPED_TEMPLATE_COST for c in self.dropped)
+        return UNDECIDED_COST * undecided + dropped >= FAILURE_BUDGET * self.effort
 
     def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
         """Return conjuncts that imply the condition, or None. An earlier proof is reused if none of it was dropped."""
@@ -197,7 +213,7 @@ class NetworkSearch(InvariantSearch):
 
     def _prove_with_clauses(self, condition: Condition, local: Sequence[Conjunct]) -> tuple[Conjunct, ...] | None:
         """Select conjuncts in each small scope in turn; return them once Z3 proves the condition from them."""
-        for size, scope in enumerate(self._scopes):
+        for scope in self._scopes:
             scope.clear_assertions()
             try:
                 conjuncts = self._select_conjuncts(scope, condition, local)
@@ -205,12 +221,17 @@ class NetworkSearch(InvariantSearch):
                 return None
             if conjuncts is None:
                 return None
-            for seed, limit in enumerate(RESOURCE_LIMITS[: 3 + size]):
+            # The highest limit is kept for the last scope: before that, a conjunct may still be missing.
+            limits = RESOURCE_LIMITS if scope is self._scopes[-1] else RESOURCE_LIMITS[:-1]
+            for seed, limit in enumerate(limits):
                 if (follows := self._solve(condition, conjuncts, seed, limit).follows) is not None:
                     break
             if follows:
                 return conjuncts
         return None
+
+    def _cost_of(self, conjunct: Conjunct) -> float:
+        return self._costs.get(conjunct, DOUBTFUL_TEMPLATE_COST if conjunct.doubtful else TEMPLATE_COST)
 
     def _select_conjuncts(
         self, scope: SmallScope, condition: Condition, local: Sequence[Conjunct]
@@ -221,9 +242,9 @@ class NetworkSearch(InvariantSearch):
         def find_core(conjuncts: Sequence[Conjunct]) -> list[Conjunct] | None:
             """Return the conjuncts in an unsatisfiable core, or None if the scope has a counterexample."""
             self.on_progress(f"choosing conjuncts for {condition.step}: {condition.text}")
-            given, goal, formulas = self.conditions.build_query(
-                condition, [*conjuncts, *[TRIVIAL_CONJUNCT] * clauses_allowed]
-            )
+            # A query gets the basic invariants only with a conjunct about the whole system, as later clauses will be.
+            assumed = [*conjuncts, TRIVIAL_CONJUNCT] if clauses_allowed else conjuncts
+            given, goal, formulas = self.conditions.build_query(condition, assumed)
             core = scope.find_unsat_core([*given, smt.not_(goal), *formulas])
             pairs = zip(conjuncts, formulas, strict=False)
             return None if core is None else [x for x, term in pairs if term in core]
@@ -234,18 +255,17 @@ class NetworkSearch(InvariantSearch):
             if (used := find_core(conjuncts)) is not None:
                 break
             example, excluded = scope.extract_model(), {*self.dropped, *conjuncts}
-            found = [
-                x for one in self.clauses if clauses_allowed for x in islice(one.find_excluding(example, excluded), 3)
-            ]
+            families = self.clauses if clauses_allowed else ()
+            found = [x for one in families for x in islice(one.find_excluding(example, excluded), CLAUSES_PER_FAMILY)]
             if not found:
                 return None
-            for cost, conjunct in sorted(dict.fromkeys(found), key=lambda pair: pair[0])[:5]:
+            for cost, conjunct in sorted(dict.fromkeys(found), key=lambda one: one.cost)[:CLAUSES_PER_COUNTEREXAMPLE]:
                 self._costs[conjunct] = cost
                 conjuncts.append(conjunct)
         if used is None:
             return None
         # Minimise: try to do without each added conjunct, the most expensive first.
-        for conjunct in sorted(conjuncts[len(in_use) :], key=lambda x: -self._costs.get(x, 3 + 9 * x.doubtful)):
+        for conjunct in sorted(conjuncts[len(in_use) :], key=lambda x: -self._cost_of(x)):
             others = [x for x in conjuncts if x is not conjunct]
             if (fewer := find_core(others) if conjunct in used else used) is not None:
                 conjuncts, used = others, fewer

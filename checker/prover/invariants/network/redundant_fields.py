@@ -55,7 +55,8 @@ def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
 def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:
     """Yield each field with the terms that it may always equal: 0, its message's destinations, or copy metadata."""
     for slot in (*find_slots(protocol.state, STATE, STATE), *find_slots(protocol.control, CONTROL, CONTROL)):
-        if slot.symbol.sort == INT and slot.present is smt.TRUE and len(slot.symbol.takes) <= (slot.holder == STATE):
+        max_indices = 1 if slot.holder == STATE else 0  # a number, or in the state also a vector
+        if slot.symbol.sort == INT and slot.present is smt.TRUE and len(slot.symbol.takes) <= max_indices:
             yield slot.symbol, [smt.ZERO]
     metadata = [global_symbol(slot.symbol) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
     for path, shape in find_collections(protocol.state):
@@ -64,7 +65,8 @@ def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol,
                 message, indices = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
                 signature = tuple(x.sort for x in indices), symbol.sort
                 found = [one(*message, ME, *indices) for one in metadata if (one.takes[3:], one.sort) == signature]
-                found += [smt.ZERO] * (signature == ((), INT))
+                if signature == ((), INT):
+                    found.append(smt.ZERO)
                 yield symbol, [DEST(*message, *indices), *found] if signature == ((PROCESS,), BOOL) else found
 
 

@@ -14,9 +14,9 @@ from contextlib import suppress
 from copy import copy
 from dataclasses import replace
 from functools import partial
-from itertools import combinations, product
+from itertools import combinations
 from random import Random
-from typing import Any, Self, TypeVar, cast
+from typing import Any, NamedTuple, Self, TypeVar, cast
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
@@ -44,8 +44,18 @@ from . import axioms
 from .axioms import OLDER, transmits_in_order
 from .conditions import DELIVERS_ARRIVED, DELIVERS_OWN_PACKET, TRANSMITTED_ONCE
 
-StepEffect = tuple[Any, frozenset[tuple[Packet | Signal, int]], tuple[Message, ...]]
-"""A step without the order of its packets: the new state, each packet with its count, and the deliveries."""
+
+class StepEffect(NamedTuple):
+    """A step without the order of its packets: the new state, each packet with its count, and the deliveries."""
+
+    state: Any
+    packets: frozenset[tuple[Packet | Signal, int]]
+    delivered: tuple[Message, ...]
+
+    @property
+    def packet_counts(self) -> Counter[Packet | Signal]:
+        """The packets as a multiset."""
+        return Counter(dict(self.packets))
 
 
 def bind_solutions(sample: Interpretation, bound: Sequence[Term], test: Term) -> Iterator[None]:
@@ -104,10 +114,12 @@ def evaluate_steps(
                 if x.kind is None
                 else Signal(p, sample.evaluate(x.to), read(x.cells, protocol.signals[x.kind], SIGNAL))
                 for x in move.transmissions
-                for _ in bind_solutions(sample, *x.branch[:2])
+                for _ in bind_solutions(sample, x.branch.bound, x.branch.test)
             )
-            delivered = tuple(message(*x.item.items) for x in move.deliveries for _ in bind_solutions(sample, *x[:2]))
-            found.add((read(move.cells, protocol.state, STATE), frozenset(packets.items()), delivered))
+            delivered = tuple(
+                message(*x.item.items) for x in move.deliveries for _ in bind_solutions(sample, x.bound, x.test)
+            )
+            found.add(StepEffect(read(move.cells, protocol.state, STATE), frozenset(packets.items()), delivered))
     return found
 
 
@@ -162,9 +174,11 @@ class Observer:
         handler = self.find_handler(event, taken.taken)
         if handler.name == "send":
             assert taken.message
-            for d, (_, t, dests) in product(self.run.processes, [taken.message]):
+            _, t, dests = taken.message
+            for d in self.run.processes:
                 additions[DEST][p, t, d], additions[CLOCK][p, t, d] = d in dests, known.get((d,), 0)
-                additions[COUNT_TO][p, t, d] = history.get(COUNT_TO, {}).get((p, t - 1, d), 0) + (d in dests)
+                count = history.get(COUNT_TO, {}).get((p, t - 1, d), 0)
+                additions[COUNT_TO][p, t, d] = count + 1 if d in dests else count
         elif taken.message:
             additions[axioms.ARRIVED][*taken.message[:2], p] = True
         _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
@@ -174,8 +188,9 @@ class Observer:
             _require(has_arrived, DELIVERS_ARRIVED, handler.location)
         for packet in (one.packet for one in taken.transmitted if isinstance(one.packet, Packet)):
             at = (*packet.message[:2], packet.to)
-            is_relayed = self.protocol.relays and (at[0] == p or packet.message == taken.message)
-            _require(is_relayed or (at[0] == p and packet.to in packet.message.dests), OWN_COPIES, handler.location)
+            is_own = packet.message.sender == p
+            is_relayed = self.protocol.relays and (is_own or packet.message == taken.message)
+            _require(is_relayed or (is_own and packet.to in packet.message.dests), OWN_COPIES, handler.location)
             is_new = at not in history.get(axioms.TRANSMITTED, ()) and at not in additions[axioms.TRANSMITTED]
             _require(is_new, TRANSMITTED_ONCE, handler.location)
             additions[axioms.TRANSMITTED][at], additions[axioms.TRANSMITTER][at] = True, p
@@ -276,6 +291,7 @@ def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> It
 def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | ReceiveEvent | InternalEvent]:
     """Yield the events of a random run, for the caller to take. Some channels and kinds of steps are made slow."""
     run, rng, last_process = observer.run, Random(seed), 0
+    # One kind of step in four is very slow, so that its packets are overtaken and buffers fill up.
     speed = defaultdict[Any, float](lambda: rng.choice((0.05, 1, 1, 3)))
     send_weight, unicast_bias = rng.choice((0.3, 1, 3)), rng.choice((0, 2))
     sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
@@ -395,7 +411,7 @@ def diagnose_mismatch(observer: Observer, handler: Handler, p: int, arg: Any, ta
 
 
 def _to_effect(state: Any, packets: Sequence[Packet | Signal], delivered: Sequence[Message]) -> StepEffect:
-    return to_immutable(state), frozenset(Counter(map(to_immutable, packets)).items()), tuple(delivered)
+    return StepEffect(to_immutable(state), frozenset(Counter(map(to_immutable, packets)).items()), tuple(delivered))
 
 
 def compare_steps(
@@ -430,8 +446,9 @@ class IteratingObserver(Observer):
             for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), sample, samples):
                 (state, step_packets, step_deliveries), remaining_packets = part, Counter(dict(packets))
                 remaining_packets.subtract(dict(step_packets))
-                rest = final, frozenset((+remaining_packets).items()), messages[len(step_deliveries) :]
-                if -remaining_packets or messages[: len(step_deliveries)] != step_deliveries:
+                rest = StepEffect(final, frozenset((+remaining_packets).items()), messages[len(step_deliveries) :])
+                has_other_packets = any(count < 0 for count in remaining_packets.values())
+                if has_other_packets or messages[: len(step_deliveries)] != step_deliveries:
                     continue
                 if not move.next_loop and rest == (state, frozenset(), ()):
                     yield [part]

@@ -31,10 +31,16 @@ from .conditions import NetworkConditions
 from .redundant_fields import find_collections, find_message_axis
 
 e = smt.variable("e", PROCESS)
+RARE_COST = 2
 
 
 class Atom(NamedTuple):
-    """A formula with its description, in which variables stand in braces. Cheaper clauses are tried first."""
+    """A formula with its description, in which variables stand in braces.
+
+    A clause costs as much as its atoms and its context together, and cheaper clauses are tried first. So the costs
+    only rank guesses: below 1 for what most proofs need, 1 for a plain test of a variable, and more for quantifiers
+    and arithmetic. Atoms from `RARE_COST` on stay out of the longest clauses, whose number would explode.
+    """
 
     term: Term
     text: str
@@ -67,7 +73,7 @@ class Relation(NamedTuple):
     def contains(self, args: Sequence[Term], hidden: Sequence[Term] = ()) -> Atom:
         """Return the atom "the relation contains this key", with the `hidden` variables existentially quantified."""
         text = self.describe(["_" if x in hidden else format_term(x) for x in args])
-        return Atom(exists(hidden, self.symbol(*args)), text, 1 + 0.2 * bool(hidden))
+        return Atom(exists(hidden, self.symbol(*args)), text, 1.2 if hidden else 1.0)
 
     def key_patterns(self) -> Iterator[tuple[list[Term], list[Term]]]:
         """Yield the keys that can be built from k, t and d, each with its wildcard variables."""
@@ -95,11 +101,13 @@ def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> It
             shape, path = outermost.get(slot.symbol.name), slot.symbol.name
 
             def words(names: Sequence[str], slot: Slot = slot, shape: Entries | None = shape) -> str:
+                owner, *indices = names
                 if shape is None or shape.item is None:
-                    return f"{slot.describe(names[1:])} holds at {names[0]}"
+                    return f"{slot.describe(indices)} holds at {owner}"
                 key = shape.item.parts[0] if shape.kind is dict and isinstance(shape.item, Fields) else shape.item
-                entry = "an entry" if set(names[1:]) == {"_"} else _format_entry(key, names[1:])
-                return f"{slot.text.partition(' has ')[0]} of {names[0]} has {entry}"
+                entry = "an entry" if set(indices) == {"_"} else _format_entry(key, indices)
+                collection, _, _ = slot.text.partition(" has ")
+                return f"{collection} of {owner} has {entry}"
 
             axis = find_message_axis(shape) if shape else None
             ahead = global_symbol(order_symbol(shape, path)) if shape and shape.kind is tuple else None
@@ -110,7 +118,8 @@ def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> It
         for symbol, text in zip(axioms.signal_symbols(protocol, kind), texts, strict=True):
 
             def signal(names: Sequence[str], content: Shape = content, text: str = text) -> str:
-                return f"{text % _format_entry(content, names[2:])} in transit from {names[0]} to {names[1]}"
+                sender, receiver, *numbers = names
+                return f"{text % _format_entry(content, numbers)} in transit from {sender} to {receiver}"
 
             yield Relation(symbol, 2, signal, None if axis is None else axis + 2)
 
@@ -130,7 +139,8 @@ def _comparison_atoms(protocol: SymbolicProtocol, skipped: Container[Symbol]) ->
             if x.sort == PROCESS:
                 yield Atom(eq(x, other), f"{text} {format_term(other)}")
             if x.sort == INT:
-                yield from (Atom(le(smt.constant(n), x), f"{text} at least {n}", 1.3 + (n != 1)) for n in range(3))
+                for n in range(3):  # a counter is most often tested for being 0
+                    yield Atom(le(smt.constant(n), x), f"{text} at least {n}", 1.3 if n == 1 else 2.3)
             if x.sort == INT and (at or p is k):
                 yield Atom(le(t, x), text + " at least {t}", 1.1)
                 yield Atom(lt(t, x), text + " above {t}", 2.1)
@@ -181,9 +191,9 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
     was_sent = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
     is_last = Atom(eq(t, KNOWN(k, k)), "{k}.{t} is the latest message of {k}", 1.4)
     distinct_processes = Atom(differ, "{k} is not {d}", 0)
-    if any(atom.cost >= 2 for atom in copy_atoms):
+    if any(atom.cost >= RARE_COST for atom in copy_atoms):
         yield Family((k, d, t), distinct_processes, [SENT, was_sent, is_last, *copy_atoms])
-    copy_atoms = [atom for atom in copy_atoms if atom.cost < 2]
+    copy_atoms = [atom for atom in copy_atoms if atom.cost < RARE_COST]
     yield Family((k, d, t), distinct_processes, [SENT, was_sent, is_last, *copy_atoms], 4)
     yield from _pair_families(conditions, copy_atoms, queue_patterns)
 
@@ -211,11 +221,13 @@ def _pair_families(
         context = Atom(and_(SENT.term, SENT.rename(names).term, term), f"{SENT.text} {text}", 0.9 + len(names) / 10)
         relating = [equality_atom(d, e), *(_behind_atom(*order, names) for order in queue_patterns)]
         tracks_order = conditions.is_fifo and not conditions.is_prompt
-        for to in (d, smt.FIRST_PROCESS)[: 1 + protocol.relays] if tracks_order else ():
+        receivers = (d, smt.FIRST_PROCESS) if protocol.relays else (d,)  # only process 1 can be a fixed relay
+        for to in receivers if tracks_order else ():
             later = names.get(k, k), names.get(t, t)
             words = f"{{k}}.{{t}} left for {format_term(to)} before {'.'.join(map(format_term, later))} did"
             relating.append(Atom(OLDER(k, t, *later, to), words))
-        relating += [equality_atom(k, e), equality_atom(q, d)] * (k in names)
+        if k in names:  # the messages have different senders
+            relating += [equality_atom(k, e), equality_atom(q, d)]
         atoms = _deduplicate(*copy_atoms, *(a.rename(names) for a in copy_atoms), *relating)
         yield Family((k, t, d, *names.values()), context, atoms)
     with_two_processes = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
@@ -272,7 +284,7 @@ def _behind_atom(relation: Relation, key: list[Term], hidden: list[Term], names:
     more = {x: smt.fresh(x.sort) for x in hidden}
     later = [key[0], *((names | more).get(x, x) for x in key[1:])]
     term = and_(relation.symbol(*key), relation.symbol(*later), not_(relation.ahead(*key, *later[1:])))
-    entry = relation.contains(later, list(more.values())).text.partition(" has ")[2]
+    _, _, entry = relation.contains(later, list(more.values())).text.partition(" has ")
     return Atom(exists([*hidden, *more.values()], term), f"{relation.contains(key, hidden).text} behind {entry}")
 
 
@@ -294,6 +306,11 @@ class Mention(NamedTuple):
     ahead: Symbol | None = None  # as in `Relation`
     names: Sequence[str] = ()  # for an entry, the names of the parts of its key, without the owner
 
+    @property
+    def owner(self) -> Term:
+        """The process that stores the entry, or that has sent the copy or the signal."""
+        return self.key[0]
+
     def rename(self, names: dict[Term, Term]) -> Mention:
         """Return the same mention with other variables."""
         names = names | {x: smt.fresh(x.sort) for x in self.hidden}
@@ -313,7 +330,7 @@ class Mention(NamedTuple):
 
 
 def _field_name(slot: Slot) -> str:
-    name = slot.symbol.name.rpartition(".")[2]
+    _, _, name = slot.symbol.name.rpartition(".")
     return f"item {name}" if name.isdigit() else name
 
 
@@ -343,7 +360,9 @@ def _find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]
     shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}
     yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), metadata)
     for relation in find_relations(conditions.protocol, conditions.redundant_fields):
-        for key, hidden in (x for x in relation.key_patterns() if t in x[0] and k in x[0]):
+        for key, hidden in relation.key_patterns():
+            if t not in key or k not in key:
+                continue
             atom = relation.contains(key, hidden)._replace(cost=1)
             if occurs(and_(not_(eq(k, d)), atom.term)) and not occurs(and_(atom.term, not_(WAS_SENT.term))):
                 fields, names = _entry_fields(conditions, relation.symbol), _key_names(shapes.get(relation.symbol.name))
@@ -384,10 +403,10 @@ def _invalid_number_atoms(conditions: NetworkConditions, one: Mention) -> Iterat
         yield one.satisfying(has_wrong, f"with a number for {{d}} in {name} that {NOT_PREVIOUS}", [x])
     for number, name in one.fields_of_sort(INT):
         yield one.satisfying(not_(_is_previous(number)), f"where {name} {NOT_PREVIOUS}")
-        for counter, text in _counters(conditions, one.key[0]):
+        for counter, text in _counters(conditions, one.owner):
             yield one.satisfying(lt(counter, number), f"with {name} above {text}")
     yield from (one.satisfying(lt(number, smt.ZERO), f"with {name} below 0") for number, name in _wildcard_numbers(one))
-    for (number, name), (counter, text) in product(_wildcard_numbers(one), _counters(conditions, one.key[0])):
+    for (number, name), (counter, text) in product(_wildcard_numbers(one), _counters(conditions, one.owner)):
         yield one.satisfying(le(counter, number), f"with {name} at least {text}")
 
 
@@ -416,7 +435,10 @@ def _successor_entry(mention: Mention) -> tuple[Mention, Term]:
 def _no_older_successor_atoms(mention: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
     """Yield the atoms "the sender has no entry for a successor of k.t numbered below this mention"."""
     for (number, name), (entry, follows) in product(mention.fields_of_sort(INT), map(_successor_entry, received)):
-        for place, its_name in (x for x in _wildcard_numbers(entry) if x[0] is not entry.hidden[0]):
+        message_number, *_ = entry.hidden
+        for place, its_name in _wildcard_numbers(entry):
+            if place is message_number:
+                continue
             older = entry.satisfying(and_(follows, lt(place, number)), f"with {its_name} below that entry's {name}")
             yield mention.satisfying(not_(older.term), f"and it is not so that {older.text}")
 
@@ -424,7 +446,7 @@ def _no_older_successor_atoms(mention: Mention, received: Sequence[Mention]) -> 
 def _queue_order_families(mentions: Sequence[Mention]) -> Iterator[Family]:
     """Yield the templates "a queue is sorted by message number" and "all its messages precede another's"."""
     for one, other in product([x for x in mentions if x.ahead and not x.hidden], repeat=2):
-        other = other.rename(LATER_MESSAGE if one.key[0] is k else {t: u})
+        other = other.rename(LATER_MESSAGE if one.owner is k else {t: u})
         both = Atom(and_(one.atom.term, other.atom.term), f"{one.atom.text} and {other.atom.text}", 0.5)
         atom = Atom(lt(t, u), "{t} is below {u}", 0.5)
         if one.ahead and one.ahead == other.ahead:
@@ -471,6 +493,20 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
         yield key_equality_family(protocol, relation)
     # A stage says how far k.t has come, as in "it is in this queue, with this flag set".
     stages = [atom for one in mentions for atom in _flag_atoms(one) if occurs(atom.term)]
+    yield from _single_message_families(conditions, mentions, stages)
+    queues = [one for one in mentions if one.owner is k and one.ahead]
+    for queue in queues:
+        yield from _waiting_families(conditions, queue, queues)
+    yield _same_sender_family(conditions, mentions, stages)
+    received = [one for one in mentions if one.owner is d and one.symbol.name.startswith(f"all {STATE}")]
+    yield _knowledge_family(conditions, received)
+    yield from _blocker_families(queues, received)
+
+
+def _single_message_families(
+    conditions: NetworkConditions, mentions: Sequence[Mention], stages: Sequence[Atom]
+) -> Iterator[Family]:
+    """Yield the templates that relate the stages of k.t to each other, and to the counters of k and d."""
     vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
     reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
     too_high = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
@@ -479,51 +515,61 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], 2)
     yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
     yield from _queue_order_families(mentions)
-    text = " is 0 or the number of a message of {k} that {d} has delivered"
-    counter_meanings = [
-        Atom(_is_message_or_zero(x, k, d, KNOWN(d, k)), name + text, 3) for x, name in _counters(conditions, d, k)
-    ]
-    text = " is 0 or the number of a message that {k} has sent to {d}"
-    sent_counters = _counters(conditions, k, d)
-    counter_meanings += [Atom(_is_message_or_zero(x, k, d, KNOWN(k, k)), name + text, 3) for x, name in sent_counters]
     for one in mentions:
         for x, name in _wildcard_numbers(one):
             yield Family((k, t, d), one.satisfying(le(smt.ONE, x), f"with {name} at least 1")._replace(cost=2), stages)
-    yield Family((k, d), Atom(smt.TRUE, "{k} and {d} are any processes", 0), counter_meanings, 1)
+    yield Family((k, d), Atom(smt.TRUE, "{k} and {d} are any processes", 0), list(_counter_atoms(conditions)), 1)
     yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], 4)
-    queues = [one for one in mentions if one.key[0] is k and one.ahead]
-    yield from (family for one in queues for family in _waiting_families(conditions, one, queues))
 
-    # Order within one sender: what holds of k.t once its later message k.u has come so far?
+
+def _counter_atoms(conditions: NetworkConditions) -> Iterator[Atom]:
+    """Yield the atoms "the receiver's counter for k names a delivered message", and the same for the sender's."""
+    for x, name in _counters(conditions, d, k):
+        text = " is 0 or the number of a message of {k} that {d} has delivered"
+        yield Atom(_is_message_or_zero(x, k, d, KNOWN(d, k)), name + text, 3)
+    for x, name in _counters(conditions, k, d):
+        text = " is 0 or the number of a message that {k} has sent to {d}"
+        yield Atom(_is_message_or_zero(x, k, d, KNOWN(k, k)), name + text, 3)
+
+
+def _same_sender_family(conditions: NetworkConditions, mentions: Sequence[Mention], stages: Sequence[Atom]) -> Family:
+    """Return the template for the order within one sender: what holds of k.t once its later k.u has come so far."""
     later = [atom.rename(LATER_MESSAGE) for atom in stages]
     later += [x for one in mentions for x in _number_below_t_atoms(one.rename(LATER_MESSAGE), d)]
-    older = [Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7)] * conditions.is_fifo
-    earlier = [DELIVERED, *(one.atom for one in mentions if one.ahead), *older, equality_atom(d, e)]
+    earlier = [DELIVERED, *(one.atom for one in mentions if one.ahead)]
+    if conditions.is_fifo:
+        earlier.append(Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7))
     before = Atom(and_(SENT.term, SENT.rename(LATER_MESSAGE).term, lt(t, u)), SENT.text + " before {k}.{u} to {e}")
-    yield Family((k, t, d, u, e), before, [*earlier, *later])
+    return Family((k, t, d, u, e), before, [*earlier, equality_atom(d, e), *later])
 
-    # How does another process q record that it knows of an undelivered k.t?
-    received = [one for one in mentions if one.key[0] is d and one.symbol.name.startswith(f"all {STATE}")]
-    pending = and_(SENT.term, not_(DELIVERED.term), not_(eq(q, k)))
-    text = SENT.text + " and is not delivered and {q} is another process"
+
+PENDING = Atom(
+    and_(SENT.term, not_(DELIVERED.term), not_(eq(q, k))),
+    SENT.text + " and is not delivered and {q} is another process",
+)
+
+
+def _knowledge_family(conditions: NetworkConditions, received: Sequence[Mention]) -> Family:
+    """Return the template for how another process q records that it knows of an undelivered k.t."""
     ways_q_knows = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", 0.5)]
     ways_q_knows += [Atom(le(t, x), name + " is at least {t}") for x, name in _counters(conditions, q, k)]
     successors = map(_successor_entry, received)
     ways_q_knows += [one.satisfying(follows, "")._replace(text=one.atom.text) for one, follows in successors]
-    yield Family((k, t, d, q), Atom(pending, text), ways_q_knows, 2)
+    return Family((k, t, d, q), PENDING, ways_q_knows, 2)
 
-    # What holds back a message q.u that has the undelivered k.t in its past?
-    follows = and_(pending, SENT.rename(OTHER_SENDER).term, le(t, CLOCK(q, u, k)))
+
+def _blocker_families(queues: Sequence[Mention], received: Sequence[Mention]) -> Iterator[Family]:
+    """Yield the templates for what holds back a message q.u that has the undelivered k.t in its past."""
     queued_at_q = [one.rename(OTHER_SENDER) for one in queues]
     blockers = [HAS_LEFT.rename(OTHER_SENDER)]
-    blockers += [
-        x for one in queued_at_q for x in (*_number_below_t_atoms(one, k), *_no_older_successor_atoms(one, received))
-    ]
+    for one in queued_at_q:
+        blockers += [*_number_below_t_atoms(one, k), *_no_older_successor_atoms(one, received)]
+    in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
     for one, entry in product(queued_at_q, (x.rename({d: q}) for x in received)):
         for (number, name), (place, its_name) in product(one.fields_of_sort(INT), _wildcard_numbers(entry)):
             prior = entry.satisfying(lt(place, number), f"with {its_name} below that entry's {name}")
             both = one.satisfying(prior.term, f"and {prior.text}")
-            in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
             yield Family(list(both.term.free), both, [in_past], 1)
-    context = Atom(follows, text + " which knew of it when it sent {q}.{u} to {e}")
+    follows = and_(PENDING.term, SENT.rename(OTHER_SENDER).term, in_past.term)
+    context = Atom(follows, PENDING.text + " which knew of it when it sent {q}.{u} to {e}")
     yield Family((k, t, d, q, u, e), context, [*blockers, equality_atom(k, e)], 2)

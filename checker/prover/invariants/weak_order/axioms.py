@@ -191,7 +191,9 @@ def views_after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
 def dependency_axioms(step: str) -> list[Term]:
     """Return axioms: the step's event depends on event DEPENDS_ON of ME and, for a delivery, on the copy's send."""
     sender = {"send": ME, "receive": SENDER}.get(step)
-    sources = [(ME, DEPENDS_ON), *[(SENDER, COPY_DEPENDS_ON)] * (step == "receive")]
+    sources = [(ME, DEPENDS_ON)]
+    if step == "receive":
+        sources.append((SENDER, COPY_DEPENDS_ON))
     return _event_axioms((ME, plus(STATE_VIEW.events(ME), 1)), sources, sender)
 
 
@@ -204,8 +206,11 @@ def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], se
     for source in sources:
         depends = or_(depends, DEPENDS(*source, k, t))
         highest, highest_to = maximum(highest, HIGHEST(*source, k)), maximum(highest_to, HIGHEST_TO(*source, k, d))
+    process, number = event
+    # Two inequalities instead of an equation, which `forall` would solve: the axiom is to match DEPENDS at any u.
+    is_this_event = and_(le(u, number), le(number, u))
     return [
-        forall([u, k, t], implies(and_(le(u, event[1]), le(event[1], u)), eq(DEPENDS(event[0], u, k, t), depends))),
+        forall([u, k, t], implies(is_this_event, eq(DEPENDS(process, u, k, t), depends))),
         forall([k], eq(HIGHEST(*event, k), highest)),
         forall([k, d], eq(HIGHEST_TO(*event, k, d), highest_to)),
     ]

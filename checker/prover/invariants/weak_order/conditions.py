@@ -84,10 +84,13 @@ class WeakConditions(Theory):
         delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
         """
         receive, (in_order, waits, _) = self.algorithm.receive, self.plan
-        fifo, blocked = (IN_FIFO_ORDER,) * (channel == "fifo-delivery"), smt.not_(receive.guard)
+        fifo = (IN_FIFO_ORDER,) if channel == "fifo-delivery" else ()
+        blocked = smt.not_(receive.guard)
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         if waits:
-            last = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)] * (waits == AWAITED)
+            last = []
+            if waits == AWAITED:
+                last = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)]
             too_early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last)
             yield at_step(receive, too_early, blocked, f"a copy waits for {waits}")
         if waits and in_order == "channel" and channel == "fifo":
@@ -116,7 +119,9 @@ class WeakConditions(Theory):
         formula = self._assume_fifo(smt.substitute(conjunct.formula, {SENDER: ME}))
         for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
             after = weak.views_after(action.name, self.plan.barriers) | {c.symbol: c.value for c in action.cells}
-            assumed = [*self._step_hypotheses(action), *[DEST(ME, NUMBER, TO)] * is_copy]
+            assumed = list(self._step_hypotheses(action))
+            if is_copy:
+                assumed.append(DEST(ME, NUMBER, TO))
             if used := formula.symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO} if action.name != "start" else None:
                 assumed += [one for one in weak.dependency_axioms(action.name) if one.symbols & used]
             yield at_step(action, tuple(assumed), smt.expand(formula, after), conjunct.text)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from precede.checker.core.causal_past import Past
 from precede.checker.core.problem import Problem
@@ -21,7 +21,7 @@ from ...symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, SymbolicAlgorit
 from ...tla_codegen.expressions import DefinitionWriter, state_variables
 from ..base.candidates import CandidateGenerator, Conjunct
 from ..base.conditions import Condition
-from ..base.houdini import InvariantSearch
+from ..base.houdini import RESOURCE_LIMITS, InvariantSearch
 from ..base.templates import find_slots
 from .conditions import Plan, WeakConditions
 from .sampling import EventGraph, InterpretationBuilder, WeakSamples
@@ -29,6 +29,8 @@ from .templates import WeakTemplates, dependency_candidates
 
 MAX_PLANS = 4
 """The number of plans that fit the samples and are compared by their candidates."""
+FURTHER_SEEDS, RETRIED_LIMIT = 3, RESOURCE_LIMITS[-2]
+"""How many more seeds a condition gets after the usual attempts, and with which resource limit."""
 FIFO_LEMMA = "an older copy of a channel waits for no more than a younger one, so FIFO channels deliver in order"
 OUTSTANDING_NOTE = (
     'a message is "outstanding" at d until it is known to be delivered there, or a message to d waits for it'
@@ -42,6 +44,12 @@ def needs_causal_order(problem: Problem) -> bool:
     return not model.direct or problem.properties == model.claims or bool(named & {"CausalOrder", "Minimality"})
 
 
+class _PreparedPlan(NamedTuple):
+    plan: Plan
+    interpretations: dict[str, list[Interpretation]]
+    generators: list[CandidateGenerator]
+
+
 class WeakSearch(InvariantSearch):
     """A search that follows the `plan` under which the most stored values match a template exactly."""
 
@@ -52,15 +60,15 @@ class WeakSearch(InvariantSearch):
         self.algorithm, self.bounds = algorithm, problem.bounds
         slots = [*find_slots(algorithm.state, STATE, STATE), *find_slots(algorithm.control, CONTROL, CONTROL)]
 
-        def prepare(plan: Plan) -> tuple[Plan, dict[str, list[Interpretation]], list[CandidateGenerator]]:
+        def prepare(plan: Plan) -> _PreparedPlan:
             """Interpret the samples under a plan, and create a candidate generator for each slot."""
             interpretations, load = samples.interpret(plan.barriers), self.bounds.dests
             templates = partial(WeakTemplates, plan=plan, semantic=algorithm.semantic)
             found = [CandidateGenerator(x, interpretations[x.holder], load, on_progress, templates(x)) for x in slots]
-            return plan, interpretations, found
+            return _PreparedPlan(plan, interpretations, found)
 
         options = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
-        self.plan, interpretations, generators = max(options, key=lambda one: _count_exact_slots(one[2]))
+        self.plan, interpretations, generators = max(options, key=lambda one: _count_exact_slots(one.generators))
         nonzero_slots, barriers = [one.slot for one in generators if one.values.any()], self.plan.barriers
         lists = dependency_candidates(algorithm, barriers, nonzero_slots) if algorithm.semantic else ()
         self._dependencies = [[c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in lists]
@@ -77,7 +85,8 @@ class WeakSearch(InvariantSearch):
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
     ) -> tuple[Conjunct, ...] | None:
         """Try a few more seeds than usual: on nested sets, Z3 answers quickly or not at all."""
-        return super()._prove_from(condition, candidates, (*limits, *list(limits[2:3]) * 3))
+        further_limits = [limit for limit in limits if limit == RETRIED_LIMIT for _ in range(FURTHER_SEEDS)]
+        return super()._prove_from(condition, candidates, (*limits, *further_limits))
 
     def build_interpretations(
         self, state: tuple[int, Any, Past] | None = None, copy: tuple[Packet, Past] | None = None
@@ -86,12 +95,13 @@ class WeakSearch(InvariantSearch):
         if state is not None:
             return [self._builder.interpret_state(*state)]
         assert copy is not None
-        return [self._builder.interpret_copy(copy[0], sent) for sent in self._builder.graph.find_sends(*copy)]
+        packet, past = copy
+        return [self._builder.interpret_copy(packet, sent) for sent in self._builder.graph.find_sends(packet, past)]
 
     def lemmas(self) -> list[str]:
         """Return the arguments of the plan that are not mechanised."""
         relies_on_fifo = self.plan.in_order == "channel" and self.bounds.channel == "fifo" and bool(self.plan.waits)
-        return [FIFO_LEMMA] * (relies_on_fifo)
+        return [FIFO_LEMMA] if relies_on_fifo else []
 
     def notes(self) -> dict[str, str]:
         """Return explanations of the special terms in the conjuncts."""
@@ -101,10 +111,13 @@ class WeakSearch(InvariantSearch):
         for name, test in (("send", send), ("internal event", internal)):
             writer = DefinitionWriter(variables, {ME: "i", DEPENDS_ON: "depends_on"}, "", ())
             words = writer.format_definition("", test).split()[1:]
-            if test is not smt.FALSE:
-                events.append(f"each {name}" + f" of a process i with {' '.join(words)}" * (test is not smt.TRUE))
-        own_message = "; so is its own message" + ("" if at_receiver else ", at its sender")
-        awaited = f'the messages in the causal past of a known barrier are "awaited"{own_message * at_sender}'
+            if test is smt.TRUE:
+                events.append(f"each {name}")
+            elif test is not smt.FALSE:
+                events.append(f"each {name} of a process i with {' '.join(words)}")
+        awaited = 'the messages in the causal past of a known barrier are "awaited"'
+        if at_sender:
+            awaited += "; so is its own message" if at_receiver else "; so is its own message, at its sender"
         return {"awaited": f"{awaited}\n  a barrier is {', and '.join(events)}", "outstanding": OUTSTANDING_NOTE}
 
 

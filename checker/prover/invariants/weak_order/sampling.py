@@ -88,7 +88,8 @@ class EventGraph:
             sender = sent.message.sender
             node = self._intern(sender, self.node_at(sender, sent.past), sent, sent.depends_on or 0)
             self._sends[id(sent)] = (sent, node)
-        return self._sends[id(sent)][1]
+        _, node = self._sends[id(sent)]
+        return node
 
     def _intern(
         self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
@@ -128,11 +129,23 @@ class EventGraph:
         return [Sent(packet.message, past, step.depends_on) for step in steps if packet in step.packets]
 
 
-class ViewTables(NamedTuple):
-    """The counters (known, seen, covered) of a whole causal `past`, and of its part that is `awaited`."""
+class CounterTables(NamedTuple):
+    """The values of the `PastCounters` of a set of messages."""
 
-    past: tuple[Counts, ...]
-    awaited: tuple[Counts, ...]
+    known: Counts
+    seen: Counts
+    covered: Counts
+
+    def merge(self, other: CounterTables) -> CounterTables:
+        """Return the counters of the union of both sets."""
+        return CounterTables(self.known | other.known, self.seen | other.seen, self.covered | other.covered)
+
+
+class ViewTables(NamedTuple):
+    """The counters of a whole causal `past`, and of its part that is `awaited`."""
+
+    past: CounterTables
+    awaited: CounterTables
 
     def after_barrier(self, test: bool) -> ViewTables:
         """Return the tables in which the whole past is awaited if the test holds."""
@@ -157,13 +170,14 @@ class InterpretationBuilder:
     def _compute_tables(self, node: EventNode) -> ViewTables:
         """Compute the counters (known, seen, covered) after an event, as `View.after_send` and `after_delivery` do."""
         if node.before is None:
-            return ViewTables(*[(Counts(),) * 3] * 2)
+            nothing = CounterTables(Counts(), Counts(), Counts())
+            return ViewTables(nothing, nothing)
         if node.sent is None:  # an internal event
             return self.tables_before(node)
         send, (sender, number, dests), p = node.send_node or node, node.sent.message, node.process
         (known, seen, covered), awaited = self.tables_before(send)
-        waited = awaited[0] | Counts({(sender,): number - 1})  # the awaited messages, and the sender's earlier ones
-        past = (
+        waited = awaited.known | Counts({(sender,): number - 1})  # the awaited messages, and the sender's earlier ones
+        past = CounterTables(
             known | Counts({(sender,): number}),
             seen | Counts({(sender, sender): number, (sender, p): number}),
             covered | Counts({(k, d): t for (k,), t in waited.items() for d in dests}),
@@ -172,10 +186,10 @@ class InterpretationBuilder:
         sent = ViewTables(past, awaited).after_barrier(awaits_own_message and self.is_barrier(send))
         if node.send_node is None:  # a send; a delivery goes on to merge these tables into the receiver's
             return sent
-        mine_and_sent = zip(self._tables_after(node.before), sent, strict=True)
-        whole, (known, seen, covered) = (tuple(a | b for a, b in zip(*x, strict=True)) for x in mine_and_sent)
-        seen = seen | Counts({(k, p): min(t, whole[1][k, p]) for (k,), t in known.items()})
-        return ViewTables(whole, (known, seen, covered))
+        mine = self._tables_after(node.before)
+        past, awaited = mine.past.merge(sent.past), mine.awaited.merge(sent.awaited)
+        seen_here = Counts({(k, p): min(t, past.seen[k, p]) for (k,), t in awaited.known.items()})
+        return ViewTables(past, awaited._replace(seen=awaited.seen | seen_here))
 
     def interpret_state(self, process: int, state: Any, past: Past) -> Interpretation:
         """Build the interpretation of a process."""
@@ -204,7 +218,7 @@ def _add_view(
     """Add the view at `node`, and the dependencies of the events up to `last`, to the interpretation."""
     events = Counts((x.process,) for x in node.known if x.before)
     delivered = {(k, t, d): True for (k, t), d in past.delivered}
-    whole = count_by_sender(past), tabulate_seen(past), view_tables.past[2]
+    whole = count_by_sender(past), tabulate_seen(past), view_tables.past.covered
     view: list[Any] = [*whole, *view_tables.awaited, events, delivered]
     tables = interpretation.tables
     tables |= zip(weak.view_symbols(holder), view, strict=True)
@@ -274,7 +288,7 @@ class WeakSamples(Samples):
             for offer in (one for one in walk.offers if one.in_fifo_order):
                 sent, count = offer.sent, dict[tuple[int, ...], int]()
                 if waits == AWAITED:
-                    count = builder.tables_before(walk.graph.node_of_send(sent)).awaited[0]
+                    count = builder.tables_before(walk.graph.node_of_send(sent)).awaited.known
                 elif WAIT_RULES[waits](ME) is not smt.ZERO:
                     count = {(k,): t for (k, d), t in tabulate_seen(sent.past).items() if d == sent.message.sender}
                 if offer.ready != all(count.get((k,), 0) < t for k, t in offer.missing):
@@ -287,7 +301,7 @@ def find_predicates(action: Action | None, holder: str, variables: Container[Ter
     """Return a step's Boolean subterms that read only `holder` and these variables, and their negations."""
 
     def fits(term: Term) -> bool:
-        is_local = all(symbol.name.partition(".")[0] == holder for symbol in term.symbols)
+        is_local = all(symbol.role == holder for symbol in term.symbols)
         return is_local and term.sort == smt.BOOL and term.op != "const" and all(x in variables for x in term.free)
 
     todo, found = [cell.value for cell in action.cells] if action else [], dict[Term, None]()

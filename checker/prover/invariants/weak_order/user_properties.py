@@ -66,5 +66,6 @@ class WeakPropertyInterpreter(PropertyInterpreter):
         counts, pairs, _ = value.items
         if name == "to":
             pairs = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
-        matches = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
-        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in matches))
+        # The pairs are (message, destination), like the items of a dict.
+        matches = sym.filter_branches(pairs, lambda fact: sym.equal(sym.value_of(fact), args[0]))
+        return SymCollection(frozenset, tuple(b._replace(item=sym.key_of(b.item)) for b in matches))
