@@ -25,7 +25,7 @@ def compile_enumerator(
     bound: tuple[Term, ...], test: Term, compiler: Callable[[Term], Any]
 ) -> Callable[[Any, Assignment], Any]:
     """Return a function that lists, ascending and without repeats, a superset of the solutions of `test`."""
-    if len(bound) < 3:
+    if len(bound) < 3:  # so few combinations are tried faster than a join is made
         return lambda interpretation, values: product(*(interpretation.domains[x.sort] for x in bound))
     find = _plan_search(frozenset(bound), bound, test, compiler)
 
@@ -64,9 +64,9 @@ def _plan_search(
         if part.op == "exists":
             more, body = smt.open_binder(part)
             return plan_replacing(part, body, more)
-    for part in [part for part in parts if part.op == "or"][:1]:
-        parts = [x for x in parts if x.op != "or"]
-        return _by_cases([plan_replacing(part, case) for case in part.args])
+    if disjunction := next((part for part in parts if part.op == "or"), None):
+        parts = [x for x in parts if x.op != "or"]  # splitting the others too would multiply the cases
+        return _by_cases([plan_replacing(disjunction, case) for case in disjunction.args])
     return lambda w, v: (v | dict(zip(unset, at, strict=True)) for at in product(*(w.domains[x.sort] for x in unset)))
 
 
@@ -144,7 +144,8 @@ def compile_term(term: Term) -> Compiled:
     if op == "var":
         return lambda w, v: v[term]
     if data == MEMBER:
-        return lambda w, v: bool(parts[0](w, v) >> (parts[1](w, v) - 1) & 1)
+        group, process = parts
+        return lambda w, v: bool(group(w, v) >> (process(w, v) - 1) & 1)  # see `to_bitmask`
     if data == smt.PROCESS_OF:
         return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
     if op == "apply":
@@ -156,13 +157,15 @@ def compile_term(term: Term) -> Compiled:
         return _compile_binder(term, parts)
     if op in ("and", "or"):
         return _compile_connective(op, parts)
-    a, b, c = (*parts, *parts, *parts)[:3]
     if op == "not":
-        return lambda w, v: not a(w, v)
+        (operand,) = parts
+        return lambda w, v: not operand(w, v)
     if op == "ite":
-        return lambda w, v: b(w, v) if a(w, v) else c(w, v)
+        test, yes, no = parts
+        return lambda w, v: yes(w, v) if test(w, v) else no(w, v)
     function: Any = OPERATORS[op]
-    return lambda w, v: function(a(w, v), b(w, v))
+    left, right = parts
+    return lambda w, v: function(left(w, v), right(w, v))
 
 
 def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
@@ -175,9 +178,13 @@ def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
 def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
     """Compile a quantifier, sum, set or maximum: fold an item over the assignments that satisfy a test."""
     op, binder = term.op, term.data
-    case = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
-    case = (*case[:2], binder.bound[0]) if op == "group" else case
-    ranges = smt.maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [case]
+    ranges: Iterable[tuple[tuple[Term, ...], Term, Term]]  # each is (variables, test, item)
+    if op == "greatest":
+        ranges = smt.maximum_candidates(with_args(term, binder.params))
+    elif op == "sum":
+        ranges = [(binder.bound, TRUE, binder.body)]
+    else:  # a group collects the processes that pass the test, and `exists` asks only whether there is an item
+        ranges = [(binder.bound, binder.body, binder.bound[0] if op == "group" else TRUE)]
     cases = []
     for bound, test, item in ranges:
         choices = compile_enumerator(bound, test, compile_term)

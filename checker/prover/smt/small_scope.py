@@ -27,8 +27,8 @@ TRUE_LITERAL, FALSE_LITERAL = 1, -1
 """A literal is the number of a variable or a gate, negated by its sign. Number 1 is the constant true."""
 Cases = dict[int, int]
 """The possible values of a term, each with the literal that is true when the term has that value."""
-MAX_GATES = 400_000
-MAX_CONFLICTS = 10_000
+MAX_GATES, MAX_CONFLICTS = 400_000, 10_000
+"""Beyond these a query is undecided. A scope only guides the search, so it is not worth a long wait."""
 _open_binder = lru_cache(maxsize=4096)(smt.open_binder)
 
 
@@ -157,7 +157,8 @@ class SmallScope:
         if any(x.sort == smt.GROUP for x in (term, *variables)):
             raise Undecided("the question is about groups")
         if term.op in ("and", "or", "not"):
-            parts = (self._encode(a, values).get(term.op != "not", FALSE_LITERAL) for a in term.args)
+            wanted = term.op != "not"  # a negation is a conjunction of one literal: "the operand is false"
+            parts = (self._encode(a, values).get(wanted, FALSE_LITERAL) for a in term.args)
             return _boolean_cases(self._or_gate(parts) if term.op == "or" else self._and_gate(parts))
         if term.op == "const" or term is smt.PROCESS_COUNT:
             return {len(self.domains[PROCESS]) if term is smt.PROCESS_COUNT else term.data: TRUE_LITERAL}
@@ -165,8 +166,9 @@ class SmallScope:
             value = values.get(term, self.fixed.get(term))
             return self._encode_free(term, ()) if value is None else {value: TRUE_LITERAL}
         if term.op == "ite":
-            tests = self._encode(term.args[0], values).items()
-            branches = (((when,), self._encode(term.args[2 - x], values)) for x, when in tests)
+            test, yes, no = term.args
+            outcomes = self._encode(test, values).items()
+            branches = (((when,), self._encode(yes if holds else no, values)) for holds, when in outcomes)
             return self._merge_cases(term.sort, branches)
         args = [self._encode(a, values) for a in term.args]
         if term.op == "exists" and any(len(a) > 1 for a in args):  # build the body once, not per argument value

@@ -187,18 +187,26 @@ class ValueReader:
         if isinstance(shape, Scalar):
             return (next(key) if key and shape.is_key else self._evaluate(path, at)) + shape.offset
         if isinstance(shape, Fields) and shape.kind is Maybe:
-            return self.read(shape.parts[1], f"{path}.value", at) if self._evaluate(f"{path}.test", at) else None
+            _, present = shape.parts
+            return self.read(present, f"{path}.value", at) if self._evaluate(f"{path}.test", at) else None
         if isinstance(shape, Fields):
             parts = [self.read(part, name, at, key) for name, part in shape.with_paths(path)]
             if isinstance(shape.kind, Words):
                 return shape.kind.select(parts)
-            return (parts[0], *parts[1]) if shape.kind is Padded else _make_record(shape.kind, parts)
+            if shape.kind is Padded:
+                first, rest = parts
+                return first, *rest
+            return _make_record(shape.kind, parts)
         if isinstance(shape, Vector):
             return tuple(self.read(shape.item, path, (*at, p)) for p in self.interpretation.domains[PROCESS])
+        return self._read_collection(shape, path, at)
+
+    def _read_collection(self, shape: Entries, path: str, at: tuple[int, ...]) -> Any:
+        """Build a set, a dict or a sequence of varying length from the keys that it has."""
         if shape.item is None:
-            return (
-                () if shape.kind in (tuple, sorted, AnyOrder) else FrozenDict() if shape.kind is dict else frozenset()
-            )
+            if shape.kind in (tuple, sorted, AnyOrder):
+                return ()
+            return FrozenDict() if shape.kind is dict else frozenset()
         axes, has_key = self._by_name[path]
         known = self.interpretation.variables | dict(zip(axes, at, strict=False))
         keys = compile_enumerator(axes[len(at) :], has_key, compile_term)(self.interpretation, known)
@@ -208,8 +216,11 @@ class ValueReader:
             return (FrozenDict if shape.kind is dict else AnyOrder)(found.values())
         if shape.kind is not tuple:
             return tuple(sorted(found.values())) if shape.kind is sorted else frozenset(found.values())
-        by_rank = {sum(bool(self._evaluate(order_symbol(shape, path).name, x + y)) for x in found): y for y in found}
-        return tuple(found[by_rank[i]] for i in range(len(found)) if i in by_rank)
+        # The position of an entry in a queue is the number of those ahead of it. If `ahead` is no total order, entries
+        # get lost here, and the comparison with Python fails as it should.
+        ahead = order_symbol(shape, path).name
+        by_position = {len([x for x in found if self._evaluate(ahead, x + key)]): key for key in found}
+        return tuple(found[by_position[i]] for i in range(len(found)) if i in by_position)
 
     def _read_entry(self, shape: Any, path: str, at: tuple[int, ...], key: tuple[int, ...]) -> Any:
         if shape.kind is not dict:

@@ -201,35 +201,39 @@ class Mutation(Library):
             self.set_contents(value, self.call(sorted, [value], keywords))
             return None
         if name in ("update", "subtract") and is_counter(value) and len(args) == 1 and not keywords:
-            is_mapping = sym.is_a(other := self.with_all_keys(self.unwrap(args[0])), dict)
-            pairs = (
-                self.iterate(self.call_method(other, "items", [], {}))
-                if is_mapping
-                else self.map_items(self.iterate(other), lambda key: sym.tuple_of(key, smt.ONE))
-            )
-            return self.call(_add_counts, [value, pairs, smt.constant(name == "update")], {})
+            return self._update_counter(value, args[0], adds=name == "update")
         if name not in MUTATING_METHODS or keywords:
             return super().call_method(value, name, args, keywords)
-        if (
-            name == "update"
-            and len(args) == 1
-            and is_dict_record(value.kind)
-            and is_dict_record(getattr(args[0], "kind", None))
-        ):
-            for key, item in zip(field_names(args[0].kind), args[0].items, strict=True):
-                self.set_item(value, key, item)
-            return None
+        return self._call_mutating_method(value, name, args)
+
+    def _update_counter(self, counter: SymCollection, other: Value, adds: bool) -> Value:
+        """Execute `counter.update(other)` or `counter.subtract(other)`, for a dict of counts or for single keys."""
+        other = self.with_all_keys(self.unwrap(other))
+        if sym.is_a(other, dict):
+            pairs = self.iterate(self.call_method(other, "items", [], {}))
+        else:
+            pairs = self.map_items(self.iterate(other), lambda key: sym.tuple_of(key, smt.ONE))
+        return self.call(_add_counts, [counter, pairs, smt.constant(adds)], {})
+
+    def _call_mutating_method(self, value: Value, name: str, args: list[Value]) -> Value:
+        """Change a collection in place, and return the result of the method."""
+        match name, args:
+            case "update", [other] if is_dict_record(value.kind) and is_dict_record(getattr(other, "kind", None)):
+                for key, item in zip(field_names(other.kind), other.items, strict=True):
+                    self.set_item(value, key, item)
+                return None
         is_keyed = name in ("pop", "setdefault") and sym.is_a(value, dict)
-        contents = self.with_all_keys(value, is_kept=True) if is_keyed else value
-        self.set_contents(value, after := self.mutate(contents, name, args), name)
+        before = self.with_all_keys(value, is_kept=True) if is_keyed else value
+        self.set_contents(value, after := self.mutate(before, name, args), name)
         if name == "setdefault":
             return self.item(replace(after), args[0])
         if is_keyed and len(args) == 2:
+            key, default = args
             try:
-                return sym.merge_cases([*self.lookup(contents, args[0]), (smt.TRUE, args[1])])
-            except Unsupported as error:
+                return self._get(before, key, default)
+            except Unsupported as error:  # as for `pop(key, None)`, whose result is seldom used
                 return Unreadable(error)
-        return self.item(replace(contents), args[0] if args else smt.ZERO) if name.startswith("pop") else None
+        return self.item(replace(before), args[0] if args else smt.ZERO) if name.startswith("pop") else None
 
     def insert_default(self, mapping: Value, key: Value) -> None:
         """Add the key to a defaultdict of mutable values, unless it is there: the caller may change its value."""
