@@ -33,9 +33,9 @@ def vector_counts_known_messages(state: DifferentialClocksState, past: Past) -> 
 @differential_claim("C-B-4-msg", "the components that a copy omits are unchanged since its sender's previous message")
 def omitted_components_are_unchanged(packet: Packet, past: Past) -> bool:
     """Check that a packet's differences, applied to the sender's previous vector, give the full vector."""
-    n = len(packet.message.dests) + 1
-    before = [sent for sent in past.sent if sent.id == (packet.sender, packet.message.number - 1)]
-    known = full_vector(before[0], n) if before else (0,) * n
+    n = len(packet.message.dests) + 1  # every message goes to all other processes
+    previous = next((sent for sent in past.sent if sent.id == (packet.sender, packet.message.number - 1)), None)
+    known = (0,) * n if previous is None else full_vector(previous, n)
     return with_entries(known, packet.control) == full_vector(Sent(packet.message, past), n)
 
 
@@ -105,7 +105,7 @@ def buffer_holds_the_past(state: BirmanJosephState, past: Past) -> bool:
 def leaves_are_latest(state: PsyncState, past: Past) -> bool:
     """Check that the context graph is the causal past."""
     covered = {earlier.id for sent in past.sent for earlier in sent.past.sent}
-    return {m[:2] for m in leaves(state.G)} == {sent.id for sent in past.sent} - covered
+    return {(m.sender, m.number) for m in leaves(state.G)} == {sent.id for sent in past.sent} - covered
 
 
 @psync_claim(
@@ -116,7 +116,7 @@ def garbage_collection_is_safe(state: PsyncState, past: Past) -> bool:
     """Check Psync's rule for garbage collection."""
     delivered = past.delivered
     return all(
-        (m[:2], d) in delivered
+        ((m.sender, m.number), d) in delivered
         for m, _ in state.G
         if len({follower.sender for follower in descendants(state.G, m)} | {m.sender}) == state.participants
         for d in m.dests

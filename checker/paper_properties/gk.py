@@ -24,14 +24,16 @@ from .gk_events import (
     as_counts,
     count_sent_within,
     event_clocks,
+    has_sends_of_its_deliveries,
+    is_in_prefix,
     known_events,
     known_pasts,
     known_pasts_before_last,
+    last_clocks,
     matrix_difference,
     matrix_leq,
     matrix_sum,
     semantic_past,
-    send_event,
     vector_leq,
     vector_max,
 )
@@ -43,17 +45,17 @@ def sends_are_in_MC(process: int, past: Past) -> bool:
     """Proposition 1, for the MCV of Definition 5: semantic order only needs to wait for the messages of MC(e)."""
     if last_event_kind(past) != "send":
         return True
-    events, MCV = known_events(process, past), event_clocks(process, past)[-1].MCV
+    events, MCV = known_events(process, past), last_clocks(process, past).MCV
     depends_on = semantic_past(process, past, len(past.events))
-    return all(p <= MCV.get(q, 0) for q, p in depends_on if events[q, p].event.kind == "send")
+    return all(is_in_prefix(event, MCV) for event in depends_on if events[event].event.kind == "send")
 
 
 @gk_claim("C-GK-L1", "MCV(e) <= ECV(e), and every event on which e depends is within MCV(e), for all e")
 def definition_5_meets_definition_3(process: int, past: Past) -> bool:
     """Lemma 1, read as a statement about all events (GK-6a)."""
-    ECV, MCV = event_clocks(process, past)[-1]
+    ECV, MCV = last_clocks(process, past)
     depends_on = semantic_past(process, past, len(past.events))
-    return vector_leq(MCV, ECV) and all(p <= MCV.get(q, 0) for q, p in depends_on)
+    return vector_leq(MCV, ECV) and all(is_in_prefix(event, MCV) for event in depends_on)
 
 
 @gk_claim(
@@ -68,19 +70,18 @@ def definition_5_meets_definition_3_at_sends(process: int, past: Past) -> bool:
 @gk_claim("C-GK-D45", "Definitions 4 and 5 define the same MCV")
 def definitions_agree(process: int, past: Past) -> bool:
     """Section 3.1, which presents both definitions as equivalent (GK-17)."""
-    return event_clocks(process, past, definition=4)[-1] == event_clocks(process, past)[-1]
+    return last_clocks(process, past, definition=4) == last_clocks(process, past)
 
 
 @gk_claim("C-GK-DS", "MCV is a maximum of ECVs of past events; MC holds the sends of its deliveries")
 def MC_is_a_prefix(process: int, past: Past) -> bool:
     """Check that MC is closed under happens-before (Section 3.1, between Definitions 4 and 5)."""
-    events, MCV = known_events(process, past), event_clocks(process, past)[-1].MCV
+    events, MCV = known_events(process, past), last_clocks(process, past).MCV
     highest: Vector = {}
     for known in events.values():
         if vector_leq(known.clocks.ECV, MCV):
             highest = vector_max(highest, known.clocks.ECV)
-    delivered = (e.event.sent for (q, p), e in events.items() if e.event.kind == "delivery" and p <= MCV.get(q, 0))
-    return highest == MCV and all(vector_leq(dict([send_event(sent)]), MCV) for sent in delivered if sent)
+    return highest == MCV and has_sends_of_its_deliveries(MCV, events)
 
 
 @gk_claim(
@@ -88,7 +89,7 @@ def MC_is_a_prefix(process: int, past: Past) -> bool:
 )
 def model_computes_MCV(process: int, state: GKState, past: Past) -> bool:
     """Property 1: the MCV that the model computes is that of Definition 5 (GK-5, GK-11c)."""
-    MCV = event_clocks(process, past)[-1].MCV
+    MCV = last_clocks(process, past).MCV
     return tuple(MCV.get(j, 0) for j in range(1, len(state.MCV) + 1)) == state.MCV
 
 
@@ -103,7 +104,7 @@ def MCV_does_not_decrease(process: int, before: GKState, after: GKState, past: P
 @gk_claim("C-GK-L2", "SENT_PREV + SENT_CONC = SENT_ECV")
 def matrices_count_the_past(process: int, state: GKState, past: Past) -> bool:
     """Lemma 2: PREV and CONC together count all messages sent in the causal past."""
-    known, ECV = known_pasts(process, past), event_clocks(process, past)[-1].ECV
+    known, ECV = known_pasts(process, past), last_clocks(process, past).ECV
     return matrix_sum(state.PREV, state.CONC) == count_sent_within(known, ECV, len(state.DELIV))
 
 
@@ -112,20 +113,20 @@ def copy_counts_the_past(packet: Packet, past: Past) -> bool:
     """Lemma 2, for the matrices on a packet."""
     SP, SC, *_ = packet.control
     known = known_pasts(packet.sender, past)
-    return matrix_sum(SP, SC) == count_sent_within(known, event_clocks(packet.sender, past)[-1].ECV, len(SP))
+    return matrix_sum(SP, SC) == count_sent_within(known, last_clocks(packet.sender, past).ECV, len(SP))
 
 
 @gk_claim("C-GK-L3", "SENT_PREV[j] counts exactly the messages that j sent up to event MCV[j]")
 def PREV_counts_MC(process: int, state: GKState, past: Past) -> bool:
     """Lemma 3: PREV counts the messages sent inside the prefix MC."""
-    MCV = event_clocks(process, past)[-1].MCV
+    MCV = last_clocks(process, past).MCV
     return as_counts(state.PREV) == count_sent_within(known_pasts(process, past), MCV, len(state.DELIV))
 
 
 @gk_claim("C-GK-L3-msg", "SENT_PREV on a copy counts exactly the other messages sent up to MCV")
 def PREV_of_a_copy_counts_MC(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 3, for the matrices that a send attaches."""
-    known, MCV = known_pasts_before_last(process, past), event_clocks(process, past)[-1].MCV
+    known, MCV = known_pasts_before_last(process, past), last_clocks(process, past).MCV
     expected = count_sent_within(known, MCV, len(before.DELIV))
     return all(as_counts(control.SP) == expected for control in attached_controls(model, before, event, past))
 
@@ -133,7 +134,7 @@ def PREV_of_a_copy_counts_MC(model: Any, process: int, before: GKState, event: A
 @gk_claim("C-GK-L4", "SENT_CONC[j] counts exactly the messages that j sent after MCV[j], up to ECV[j]")
 def CONC_counts_the_rest(process: int, state: GKState, past: Past) -> bool:
     """Lemma 4: CONC counts the messages sent in the causal past but outside the prefix MC."""
-    known, (ECV, MCV), n = known_pasts(process, past), event_clocks(process, past)[-1], len(state.DELIV)
+    known, (ECV, MCV), n = known_pasts(process, past), last_clocks(process, past), len(state.DELIV)
     expected = matrix_difference(count_sent_within(known, ECV, n), count_sent_within(known, MCV, n))
     return as_counts(state.CONC) == expected
 
@@ -141,7 +142,7 @@ def CONC_counts_the_rest(process: int, state: GKState, past: Past) -> bool:
 @gk_claim("C-GK-L4-msg", "SENT_CONC on a copy counts exactly the other messages sent after MCV (GK-15b)")
 def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 4, for the matrices that a send attaches, not counting the new message."""
-    known, (ECV, MCV), n = known_pasts_before_last(process, past), event_clocks(process, past)[-1], len(before.DELIV)
+    known, (ECV, MCV), n = known_pasts_before_last(process, past), last_clocks(process, past), len(before.DELIV)
     expected = matrix_difference(count_sent_within(known, ECV, n), count_sent_within(known, MCV, n))
     return all(as_counts(control.SC) == expected for control in attached_controls(model, before, event, past))
 
@@ -152,7 +153,7 @@ def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, ev
 )
 def CONC_of_a_copy_counts_its_own(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 4, for the matrices that a send attaches, counting the new message."""
-    known, (ECV, MCV), n = known_pasts(process, past), event_clocks(process, past)[-1], len(before.DELIV)
+    known, (ECV, MCV), n = known_pasts(process, past), last_clocks(process, past), len(before.DELIV)
     expected = matrix_difference(count_sent_within(known, ECV, n), count_sent_within(known, MCV, n))
     return all(as_counts(control.SC) == expected for control in attached_controls(model, before, event, past))
 
@@ -167,7 +168,7 @@ def matrices_sum_to_RST_matrix(process: int, state: GKState, past: Past) -> bool
 def copy_carries_RST_matrix(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Section 2: if MC is the whole causal past, GK is the algorithm of Raynal, Schiper and Toueg (RST). That is so
     when MCV = ECV, and at every send if `model.precedence` is "b"."""
-    ECV, MCV = event_clocks(process, past)[-1]
+    ECV, MCV = last_clocks(process, past)
     if MCV != ECV and model.precedence == "a":
         return True
     SENT, controls = matrix_sum(before.PREV, before.CONC), attached_controls(model, before, event, past)
@@ -180,7 +181,7 @@ def only_MC_is_enforced(model: Any, process: int, before: GKState, event: Any, p
     SP; a FIFO channel delivers the sender's own older messages to d first in any case."""
     if not isinstance(event, Message):
         return True
-    MCV, n = event_clocks(process, past)[-1].MCV, len(before.DELIV)
+    MCV, n = last_clocks(process, past).MCV, len(before.DELIV)
     MC = count_sent_within(known_pasts(process, past), MCV, n)
     copies = zip(sorted(event.dests), attached_controls(model, before, event, past), strict=True)
     others = [k for k in range(n) if k + 1 != process]

@@ -2,7 +2,10 @@
 
 An event *depends* on those that the application names; *false causality* (`->w`) is happens-before without dependence.
 The vector ECV counts the events in the causal past EC. MCV delimits the prefix MC whose messages must be delivered
-first. An id such as GK-10a is a *reading*, one interpretation of an ambiguous passage; see `precede claims ID`.
+first. For example, process 1 sends a and then b. If b depends on a, both vectors of b are {1: 2}, and b must wait for
+a. If not, ECV is {1: 2} and MCV is {}: b need not wait, and making it wait would be false causality.
+
+An id such as GK-10a is a *reading*, one interpretation of an ambiguous passage; see `precede claims ID`.
 """
 
 from __future__ import annotations
@@ -73,17 +76,39 @@ def semantic_past(process: int, past: Past, number: int) -> frozenset[Event]:
 
 @lru_cache(maxsize=100_000)
 def event_clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
-    """Return the vectors of the initial event and of each later event of `process`; MCV by Definition 4 or 5."""
+    """Return the vectors of the initial event and of each later event of `process`; MCV by Definition 4 or 5.
+
+    A delivery takes the maximum with the vectors of its send. Any other event moves MCV up to ECV if it depends on an
+    event beyond MCV. Definition 4 looks at all its dependencies, and Definition 5 only at those of its own process.
+    """
     clocks = [Clocks({}, {})]
     for number, event in enumerate(past.events, 1):
         ECV, MCV = {**clocks[-1].ECV, process: number}, clocks[-1].MCV
         if event.kind == "delivery" and event.sent:
-            at_send = event_clocks(event.sent.message.sender, past_after_send(event.sent), definition)[-1]
+            at_send = last_clocks(event.sent.message.sender, past_after_send(event.sent), definition)
             ECV, MCV = vector_max(ECV, at_send.ECV), vector_max(MCV, at_send.MCV)
         elif any(p > MCV.get(q, 0) for q, p in semantic_past(process, past, number) if q == process or definition == 4):
             MCV = ECV
         clocks.append(Clocks(ECV, MCV))
     return tuple(clocks)
+
+
+def last_clocks(process: int, past: Past, definition: int = 5) -> Clocks:
+    """Return the vectors of the last event of `process` in `past`."""
+    return event_clocks(process, past, definition)[-1]
+
+
+def is_in_prefix(event: Event, prefix: Vector) -> bool:
+    """Return whether `event` is among the first prefix[q] events of its process q."""
+    process, number = event
+    return number <= prefix.get(process, 0)
+
+
+def has_sends_of_its_deliveries(prefix: Vector, events: Mapping[Event, KnownEvent]) -> bool:
+    """Return whether every message that is delivered inside `prefix` is also sent inside it."""
+    inside = (known.event for event, known in events.items() if is_in_prefix(event, prefix))
+    deliveries = (local for local in inside if local.kind == "delivery")
+    return all(is_in_prefix(send_event(delivery.sent), prefix) for delivery in deliveries if delivery.sent)
 
 
 def vector_max(left: Vector, right: Vector) -> dict[int, int]:
@@ -119,17 +144,19 @@ def known_events(process: int, past: Past) -> dict[Event, KnownEvent]:
 def measure_false_causality(process: int, past: Past) -> FalseCausality:
     """Measure false causality (reading GK-20a) at the last event e of `past`: the pairs of `->w` in MC(e) x MC(e),
     which a message of e enforces, and in EC(e) x EC(e), which ordinary causal order enforces."""
-    events, (ECV, MCV) = known_events(process, past), event_clocks(process, past)[-1]
+    events, (ECV, MCV) = known_events(process, past), last_clocks(process, past)
     return FalseCausality(count_weak_pairs(MCV, events), count_weak_pairs(ECV, events))
 
 
 def count_weak_pairs(prefix: Vector, events: Mapping[Event, KnownEvent]) -> int:
     """Count the pairs of events that are causally ordered but independent, among the first prefix[q] of each q."""
     pairs = 0
-    for (q, number), (_, clocks, depends_on) in events.items():
-        if number <= prefix.get(q, 0):
+    for event, (_, clocks, depends_on) in events.items():
+        if is_in_prefix(event, prefix):
+            # ECV counts the event itself, which does not happen before itself.
             happened_before = sum(min(count, prefix.get(p, 0)) for p, count in clocks.ECV.items()) - 1
-            pairs += happened_before - sum(of_p <= prefix.get(p, 0) for p, of_p in depends_on)
+            dependencies = [earlier for earlier in depends_on if is_in_prefix(earlier, prefix)]
+            pairs += happened_before - len(dependencies)
     return pairs
 
 
@@ -138,8 +165,8 @@ def count_sent_within(known: Mapping[int, Past], prefix: Vector, n: int) -> Coun
     rows = []
     for j in range(1, n + 1):
         events = known[j].events[: prefix.get(j, 0)] if j in known else ()
-        sent = [event.sent.message.dests for event in events if event.kind == "send" and event.sent]
-        rows.append(tuple(sum(to in dests for dests in sent) for to in range(1, n + 1)))
+        copies = [to for event in events if event.kind == "send" and event.sent for to in event.sent.message.dests]
+        rows.append(tuple(copies.count(to) for to in range(1, n + 1)))
     return tuple(rows)
 
 

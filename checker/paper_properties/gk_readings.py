@@ -17,13 +17,15 @@ from .gk_events import (
     as_counts,
     count_sent_within,
     event_clocks,
+    has_sends_of_its_deliveries,
+    is_in_prefix,
     known_events,
     known_pasts,
     known_pasts_before_last,
+    last_clocks,
     matrix_difference,
     matrix_sum,
     semantic_past,
-    send_event,
     vector_leq,
 )
 from .registry import gk_claim
@@ -38,7 +40,7 @@ def definition_5_meets_definition_3_at_send_events(process: int, past: Past) -> 
 @gk_claim("C-GK-D1", "the semantic relation is part of happens-before, if e ->s f means that f depends on e")
 def dependencies_go_forward(process: int, past: Past) -> bool:
     """Definition 1, following its second half (GK-10a)."""
-    ECV = event_clocks(process, past)[-1].ECV
+    ECV = last_clocks(process, past).ECV
     number = len(past.events)
     return all(p <= ECV.get(q, 0) and (q, p) != (process, number) for q, p in semantic_past(process, past, number))
 
@@ -54,9 +56,10 @@ def latest_transitive_is_enough(process: int, past: Past) -> bool:
     """Step E1, at sends and internal events, if dependencies via other processes count too (GK-11b)."""
     if last_event_kind(past) in ("", "delivery"):
         return True
-    number, MCV = len(past.events), event_clocks(process, past)[-2].MCV.get(process, 0)
-    latest = max((p for q, p in semantic_past(process, past, number) if q == process), default=0)
-    return (latest > MCV) == (past.events[-1].depends_on > MCV)
+    *_, previous, _ = event_clocks(process, past)
+    own_MCV = previous.MCV.get(process, 0)
+    latest = max((p for q, p in semantic_past(process, past, len(past.events)) if q == process), default=0)
+    return (latest > own_MCV) == (past.events[-1].depends_on > own_MCV)
 
 
 @gk_claim(
@@ -67,10 +70,10 @@ def latest_is_enough_for_a_set(process: int, past: Past) -> bool:
     """Step E1 if only the latest of a set of direct dependencies is known (GK-11c): any earlier event may be in it."""
     if last_event_kind(past) in ("", "delivery"):
         return True
-    MCV = event_clocks(process, past)[-1].MCV
+    MCV = last_clocks(process, past).MCV
     possible = range(1, past.events[-1].depends_on + 1)
     depends_on = {(process, p) for p in possible}.union(*(semantic_past(process, past, p) for p in possible))
-    return all(p <= MCV.get(q, 0) for q, p in depends_on)
+    return all(is_in_prefix(event, MCV) for event in depends_on)
 
 
 def count_earlier_messages(process: int, past: Past, prefix: Vector, n: int) -> Counts:
@@ -82,21 +85,21 @@ def count_earlier_messages(process: int, past: Past, prefix: Vector, n: int) -> 
 @gk_claim("C-GK-L2-before", "just before e, SENT_PREV + SENT_CONC = SENT_ECV of e, its message left out")
 def matrices_count_the_past_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 2, read as a statement about the state just before an event (GK-14c)."""
-    ECV = event_clocks(process, past)[-1].ECV
+    ECV = last_clocks(process, past).ECV
     return matrix_sum(before.PREV, before.CONC) == count_earlier_messages(process, past, ECV, len(before.DELIV))
 
 
 @gk_claim("C-GK-L3-before", "just before e, SENT_PREV counts the messages up to MCV(e), its own left out")
 def PREV_counts_MC_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 3, read as a statement about the state just before an event (GK-14c)."""
-    MCV = event_clocks(process, past)[-1].MCV
+    MCV = last_clocks(process, past).MCV
     return as_counts(before.PREV) == count_earlier_messages(process, past, MCV, len(before.DELIV))
 
 
 @gk_claim("C-GK-L4-before", "just before e, SENT_CONC counts the messages in (MCV(e), ECV(e)], except that of e")
 def CONC_counts_the_rest_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 4, read as a statement about the state just before an event (GK-14c)."""
-    (ECV, MCV), n = event_clocks(process, past)[-1], len(before.DELIV)
+    (ECV, MCV), n = last_clocks(process, past), len(before.DELIV)
     in_EC, in_MC = (count_earlier_messages(process, past, prefix, n) for prefix in (ECV, MCV))
     return as_counts(before.CONC) == matrix_difference(in_EC, in_MC)
 
@@ -117,16 +120,14 @@ def smallest_MCV_is_enough(process: int, past: Past) -> bool:
     if last_event_kind(past) != "send":
         return True
     smallest, depends_on = smallest_MCV(process, past), semantic_past(process, past, len(past.events))
-    ECV = event_clocks(process, past)[-1].ECV
-    return vector_leq(smallest, ECV) and all(p <= smallest.get(q, 0) for q, p in depends_on)
+    ECV = last_clocks(process, past).ECV
+    return vector_leq(smallest, ECV) and all(is_in_prefix(event, smallest) for event in depends_on)
 
 
 @gk_claim("C-GK-D5-smallest", "at sends, the MCV of Definition 5 is the smallest that meets Definition 3")
 def definition_5_is_the_smallest(process: int, past: Past) -> bool:
     """Check whether Definition 5 gives the smallest admissible MCV, as reading GK-18c demands."""
-    return last_event_kind(past) != "send" or vector_leq(
-        event_clocks(process, past)[-1].MCV, smallest_MCV(process, past)
-    )
+    return last_event_kind(past) != "send" or vector_leq(last_clocks(process, past).MCV, smallest_MCV(process, past))
 
 
 @gk_claim("C-GK-PR2-smallest", "from one send of a process to the next the smallest MCV does not decrease")
@@ -144,7 +145,4 @@ def smallest_MC_is_a_prefix(process: int, past: Past) -> bool:
     """The remark between Definitions 4 and 5, for the smallest MCV."""
     if last_event_kind(past) != "send":
         return True
-    smallest = smallest_MCV(process, past)
-    events = known_events(process, past).items()
-    delivered = (e.event.sent for (q, p), e in events if e.event.kind == "delivery" and p <= smallest.get(q, 0))
-    return all(vector_leq(dict([send_event(sent)]), smallest) for sent in delivered if sent)
+    return has_sends_of_its_deliveries(smallest_MCV(process, past), known_events(process, past))

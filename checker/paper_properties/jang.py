@@ -83,8 +83,8 @@ def destinations_are_in_one_tuple_of_a_copy(packet: Packet) -> bool:
 def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3: the facts that remain without S3, R8 and R9 are all required (type 1)."""
     alone = replace(model, strike_older="b", empty_tuples="c")
-    own = event[:2] if isinstance(event, Message) else None
-    return not any(redundancy_type(fact, process, past) for fact in facts_after(alone, before, event) if fact[0] != own)
+    own = (event.sender, event.number) if isinstance(event, Message) else None
+    return not any(redundancy_type((m, d), process, past) for m, d in facts_after(alone, before, event) if m != own)
 
 
 @jang_claim("C-J-R2-2", 'CI has no "just delivered" fact: none about a message that this process has delivered')
@@ -122,7 +122,7 @@ def nothing_redundant_is_sent(model: Any, packet: Packet, past: Past) -> bool:
     """Section 4.3: a fact that the message replaces at a destination is sent only to that destination."""
     others = packet.message.dests - {packet.to}
     facts = model.packet_facts(packet)
-    return not any(fact[1] in others or redundancy_type(fact, packet.sender, past) for fact in facts)
+    return not any(d in others or redundancy_type((m, d), packet.sender, past) for m, d in facts)
 
 
 @jang_claim("C-J-B1", "a component of CI has at most n - 1 tuples, empty ones included")

@@ -56,7 +56,8 @@ def removed_by_receive(model: Jang, before: JangState, packet: Packet) -> Iterat
     i, _, CI, _ = before
     k, t, Dests = packet.message
     own = frozenset({(k, t, Dests if model.inserted == "c" else Dests - {i})})
-    CI_m: Tuples = frozenset(m for m in packet.control.CI if model.own_tuple == "c" or m[:2] != (k, t)) | own
+    keeps_both = model.own_tuple == "c"  # under J-2b and J-2d, R4 replaces the tuple that the copy carries of itself
+    CI_m: Tuples = frozenset((s, v, D) for s, v, D in packet.control.CI if keeps_both or (s, v) != (k, t)) | own
     yield "R4", facts_of_tuples(frozenset({(k, t, Dests)})) - facts_of_tuples(own)
     without_R8, without_R6 = replace(model, strike_older="b"), replace(model, strike_older="b", comparison="b")
     delete = in_place if model.deletion == "a" else marked

@@ -85,7 +85,7 @@ def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event
     """Lemma 5, one event at a time: what leaves an event is a subset of what reached it. A missing entry is empty."""
     old_log, sent = dict(before.LOG), find_sent(event, past)
     if isinstance(event, Message):
-        old_log[event[:2]] = event.dests
+        old_log[event.sender, event.number] = event.dests
         edges = outgoing_entries(model, before, event)
         return all(old_log.get(st, frozenset()) >= D for edge in edges for st, D in edge)
     if not isinstance(event, Packet) or sent is None:

@@ -57,7 +57,7 @@ def demanded_facts_as_printed(past: Past) -> Facts:
 def restrict_to_copy(facts: Facts, packet: Packet) -> Facts:
     """Restrict `facts` to one copy of a send: a fact about one of the destinations goes only to that destination."""
     others = packet.message.dests - {packet.to}
-    return frozenset(fact for fact in facts if fact[1] not in others)
+    return frozenset((m, d) for m, d in facts if d not in others)
 
 
 def enforces_causal_order(packet: Packet, past: Past, demanded: Callable[[Past], Facts]) -> bool:

@@ -37,7 +37,7 @@ def intermediate_logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]
     LOG: Log = dict(before.LOG)
     if isinstance(event, Message):
         pruned = {st: D - event.dests for st, D in LOG.items()}
-        added = {**pruned, event[:2]: event.dests}
+        added = {**pruned, (event.sender, event.number): event.dests}
         yield [LOG, pruned, added, model.purged(added)]
     elif isinstance(event, Packet):
         for _, merged in after_RCV4(model, before, event):

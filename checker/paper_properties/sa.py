@@ -154,11 +154,14 @@ def extras_are_small(model: SA, before: SAState, event: Event, after: SAState) -
 def step_implies(M: Matrix, model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
     """Return whether the constraints after a step, with the deliveries made so far, imply those of `M`."""
     transmitted = transmitted_by(model, before, event, after)
-    known = {process: [after.DELIV]}
-    return transmitted is None or all(
-        satisfied(column(M, p), demanded_deliveries(model, before, after.M, transmitted, p, *known.get(p, ())))
-        for p in process_range(M)
-    )
+    if transmitted is None:
+        return True
+    for p in process_range(M):
+        # A process drops the constraints on itself once its deliveries satisfy them, so these count too.
+        known = [after.DELIV] if p == process else []
+        if not satisfied(column(M, p), demanded_deliveries(model, before, after.M, transmitted, p, *known)):
+            return False
+    return True
 
 
 def transmitted_by(model: SA, before: SAState, event: Any, after: SAState) -> Transmitted | None:
@@ -180,17 +183,18 @@ def demanded_deliveries(
 ) -> Vector:
     """Return the deliveries that `M` demands of `p`: the maximum of its column, the columns on the messages to `p`
     since `before` that `M` counts, and the vectors `known`."""
-    i = before.i - 1
+    i = before.i
     sent_to_p = [t for t in transmitted if t.to == p and (isinstance(t, Packet) or counts_extras(model))]
-    counted = sent_to_p[: max(0, M[i][p - 1] - before.M[i][p - 1])]
-    columns = [column(M, p), *map(carried_column, counted), *known]
+    newly_counted = max(0, M[i - 1][p - 1] - before.M[i - 1][p - 1])
+    columns = [column(M, p), *map(carried_column, sent_to_p[:newly_counted]), *known]
     return tuple(max(counts) for counts in zip(*columns, strict=True))
 
 
 def carried_column(transmitted: Packet | Signal) -> Vector:
     """Return the column that a message carries for its own destination."""
     control = transmitted.control
-    return control if isinstance(control[0], int) else column(control, transmitted.to)
+    is_column = isinstance(control[0], int)  # an extra message carries a column, the others a whole matrix
+    return control if is_column else column(control, transmitted.to)
 
 
 def counts_extras(model: SA) -> bool:
@@ -200,6 +204,7 @@ def counts_extras(model: SA) -> bool:
 
 def extras_possible(model: SA, past: Past, n: int) -> bool:
     """Return whether the messages of `past` use enough channels to make some process send an extra message."""
+    # Each channel in use is at most one non-zero entry. Under SA-2b, K entries are already too many.
     channels = {(s.message.sender, d) for s in past.sent for d in s.message.dests}
     min_K = min(model.threshold(p, n) for p in range(1, n + 1))
     return len(channels) > min_K or (len(channels) == min_K and model.exceeded == "b")

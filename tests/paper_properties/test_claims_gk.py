@@ -204,10 +204,10 @@ def test_claims_about_the_definition_fail_for_another_MCV(
     {1: 2}; `broken` lists the claims that must then fail."""
     past = Past().after_send(Message(1, 1, frozenset({2})), 0).after_send(Message(1, 2, frozenset({3})), 1)
 
-    def other(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
-        return event_clocks(process, past) if definition == 4 else (*event_clocks(process, past)[:-1], Clocks(ECV, MCV))
+    def other(process: int, past: Past, definition: int = 5) -> Clocks:
+        return event_clocks(process, past)[-1] if definition == 4 else Clocks(ECV, MCV)
 
-    monkeypatch.setattr(gk, "event_clocks", other)
+    monkeypatch.setattr(gk, "last_clocks", other)
     ids = ("P1", "L1", "L1-sends", "D45", "DS")
     assert {id for id in ids if not holds(f"C-GK-{id}", process=1, past=past)} == set(broken.split())
 
