@@ -114,7 +114,7 @@ class SAAlgorithm(Model):
         """An extra message carries nothing but the column of its destination."""
         return signal.control
 
-    def extra_delivery(self, state: SAState, signal: Signal) -> Any:
+    def extra_delivery(self, state: SAState, signal: Signal) -> Steps:
         """The step that counts an extra message. Nothing is delivered to the application."""
         j, M, DELIV = state
         DELIV = counted(DELIV, signal.sender)  # x3 count
@@ -285,10 +285,10 @@ class SA(SAAlgorithm):
         """SA-6b and SA-6d: M does not count extra messages."""
         return M if self.extras_counted in ("b", "d") else SAAlgorithm.with_extra_message(self, M, i, j)
 
-    def extra_delivery(self, state: SAState, signal: Signal) -> Any:
+    def extra_delivery(self, state: SAState, signal: Signal) -> Steps:
         """SA-6b and SA-6c: DELIV does not count extra messages. SA-7b goes on as after a user message."""
         step = Step(state) if self.extras_counted in ("b", "c") else SAAlgorithm.extra_delivery(self, state, signal)
-        if self.extras_merged == "a":
+        if self.extras_merged == "a" or not isinstance(step, Step):
             return step
         j, M, DELIV = step.state
         if self.carried == "b":

@@ -23,7 +23,7 @@ EQUIVALENT_SOURCES = {
     "jang.py": "9fc821b99be4bd9a",
     "ks.py": "8b3be6f9789a37d4",
     "rst.py": "4e4ca8f73381d643",
-    "sa.py": "8f4199fa612c6fa2",
+    "sa.py": "b08f4f345bc7ae1b",
 }
 """For each rewritten model, the `source_hash` of the text that behaves like its released one. Any other text of the
 file goes into the digest itself. tests/models/test_rewritten_models.py compares the two texts step by step."""
