@@ -71,14 +71,14 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield partial(run_command, "check null --sends 4 --engine states")  # with large levels
 
 
-def run_workloads(after: Callable[[int], object]) -> None:
-    """Run every workload in a temporary folder, and call `after` with the index of each when it finishes."""
+def run_workloads(after: Callable[[], object]) -> None:
+    """Run every workload in a temporary folder, and call `after` each time that one has finished."""
     with TemporaryDirectory() as folder, chdir(folder):
         Path("script").write_text(SAMPLE_SCENARIO)
         Path("log").write_text("".join(format_sample_log()))
-        for number, workload in enumerate(list_workloads()):
+        for workload in list_workloads():
             workload()
-            after(number)
+            after()
 
 
 def format_sample_log() -> Iterator[str]:
@@ -169,7 +169,7 @@ def exercise_spark_tasks() -> None:
 
 
 def exercise_digest_hash() -> None:
-    """Call the hash kernel with which the tests compute digests."""
+    """Call the hash kernel with which simulations of Python models compute digests."""
     from precede.checker.simulation.random_streams import hash_triple
 
     hash_triple(1, 2, 3)

@@ -20,7 +20,7 @@ def warm_cache(quiet: bool) -> None:
     from .kernel_workloads import run_workloads
 
     folder, before = require_cache_folder(), list_cached_kernels()
-    run_workloads(after=lambda number: require_cache_folder())  # stop as soon as LLVM fails or the disk is full
+    run_workloads(after=require_cache_folder)  # stop as soon as LLVM fails or the disk is full
     if not quiet:
         click.echo(f"the cache in {folder} is complete; kernels compiled now: {len(list_cached_kernels() - before)}")
 

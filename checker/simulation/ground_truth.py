@@ -2,8 +2,8 @@
 
 CAUSAL: j may deliver m once it has delivered every message to j in m's causal past (counter matrices, as in RST).
 SEMANTIC: the same for the messages on which m depends. A send depends at most on the latest event of its process, and a
-delivery on its send, so these messages form a chain. `c` is a copy (a message on its way to one
-destination), and `slot` indexes the data of a message in transit.
+delivery on its send, so these messages form a chain. `c` is a copy (a message on its way to one destination), and
+`slot` indexes the data of a message in transit.
 """
 
 from __future__ import annotations
