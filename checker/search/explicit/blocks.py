@@ -15,10 +15,10 @@ from typing import Any
 import numpy as np
 
 from precede.checker.support.thread_pool import Phase, ThreadPool
-from .enabled_actions import MissingSteps
 from .local_checks import PROPERTY_BITS
 from .search import Search
 from .state_vectors import FirstViolations, Scratch, Successors
+from .step_tables import MissingSteps
 from .successors import ThreadBuffers, expand_states
 from .tables import Array
 

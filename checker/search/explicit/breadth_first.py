@@ -26,9 +26,9 @@ import numpy as np
 from precede.checker.core.result import Schedule
 from precede.checker.support.thread_pool import Phase
 from .blocks import BlockBuffers, BlockSearch, concatenate_missing, list_waiting
-from .enabled_actions import MissingSteps
 from .parallel_calls import CallBatch
 from .search import CycleFinder, ViolationSite
+from .step_tables import MissingSteps
 from .successors import ThreadBuffers
 from .tables import Array, StateStore
 from .visited import (

@@ -18,8 +18,8 @@ import numpy as np
 from precede.checker.support.native.arrays import Bools, Int32s, Int64s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from .causal_pasts import is_addressed, is_deliverable, is_delivered
-from .enabled_actions import MissingSteps
-from .local_steps import RECEIVING, SENDING, WAITS, WAITS_NEEDLESSLY, StepBatch
+from .local_steps import RECEIVING, SENDING, WAITS, WAITS_NEEDLESSLY
+from .step_tables import MissingSteps, StepBatch
 from .tables import (
     CRASHED_ID,
     REQUESTED,

@@ -34,8 +34,8 @@ from precede.checker.support.errors import ImpureModel, ModelError, PropertyErro
 from precede.models import Joint, Message, Packet, Signal, State, Step
 from .actions import MAX_ALTERNATIVES
 from .fact_masks import NO_COPY, FactStore
-from .local_steps import Copies
 from .protocol_tables import ATOMIC, OPTIONAL, RAISES
+from .step_tables import Copies
 from .tables import FIRST_COPY, FIRST_DELIVERY, RESULT_COLUMNS, STATE, Array, CallResults, Messages, Pool, append
 from .value_tables import CRASHED_KEY, ValueTable
 

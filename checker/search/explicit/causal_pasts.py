@@ -18,15 +18,8 @@ import numpy as np
 from precede.checker.support.native.arrays import Word, Words
 from precede.checker.support.native.kernels import inlined, kernel
 from .abstraction_levels import find_representative
-from .tables import (
-    Pasts,
-    Sends,
-    SpaceTables,
-    StepRules,
-    Timelines,
-    fold,
-    mix,
-)
+from .settings import StepRules
+from .tables import Pasts, Sends, SpaceTables, Timelines, fold, mix
 
 NEGATIVE_INDICES = False
 

@@ -12,18 +12,17 @@ a state must know is listed as a *query*, which `speculative_calls` answers with
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
 import numpy as np
 
-from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Words
+from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
-from .actions import ActionPlaces
 from .causal_pasts import bit_in_word, slot_of
 from .interning import find_joint
 from .local_steps import WAITS
 from .protocol_tables import OPTIONAL
+from .settings import SystemConfig
 from .state_vectors import CRASHES, RESTARTS, Scratch, faults_used
+from .step_tables import MissingSteps
 from .tables import (
     CRASHED_ID,
     UNKNOWN,
@@ -48,54 +47,6 @@ UNKNOWN_STEP = -9
 QUERY = 1 << 30
 """A pair (local state, QUERY + packet) asks whether a packet that its queue holds back would wait needlessly. The pair
 (local state, QUERY) reports that a run crashes in this local state, and may then restart."""
-
-
-class SystemConfig(NamedTuple):
-    """Bounds and channel rules, as numbers for the kernels."""
-
-    processes: int
-    channel: int  # UNORDERED, FIFO, FIFO_DELIVERY or RENDEZVOUS
-    queued: bool  # channels keep packets in order
-    most_sends: int  # in a whole run
-    most_sends_each: int  # by one process
-    width: int  # the most destination sets among which a process chooses
-    head: int  # index of the first packet in a state vector
-    duplicates: int  # this and the next three: the most faults of that kind in a run
-    losses: int
-    crashes: int
-    restarts: int
-    direct: bool  # no buffers, relays, signals or faults
-    has_internal: bool
-    has_joint: bool
-    partial_sends: bool  # a message that only crashed processes know need not be delivered
-    places: ActionPlaces
-    checks_queued: bool = False  # NoNeedlessDelay is checked, also on the packets that a queue holds back
-    reports_recoveries: bool = False  # the model has `recover`, and labels whose executions are counted
-
-
-class ScenarioMasks(NamedTuple):
-    """A scenario, which prescribes the sends and some orders of arrival, as arrays."""
-
-    on: Bytes  # empty if there is no scenario
-    choice: Int32s  # [p, k]: the destination set that p chooses for its send k (from 0); -1 beyond its last
-    after: Words  # [p, k]: mask of the messages that p must have delivered before that send
-    arrived: Words  # [p, slot]: mask of the messages that must have arrived at p before it may receive this one
-
-
-class MissingSteps(NamedTuple):
-    """Lists of the local steps that Python must still compute, each with its count. Duplicates may occur."""
-
-    pairs: Int32s  # (local state, packet) pairs whose receipt is missing
-    pair_count: Int64s
-    locals: Int32s  # local states whose sends are missing
-    local_count: Int64s
-    others: Int32s  # local states whose internal steps and faults are missing
-    other_count: Int64s
-    joints: Int32s  # combinations of local states whose joint steps are missing
-    joint_count: Int64s
-    rows: Int32s  # the states to expand again afterwards
-    row_count: Int64s
-    length: Int64s  # the required length of state vectors, if one was too short; else 0
 
 
 @inlined

@@ -22,9 +22,10 @@ from precede.checker.programs import ProgramError
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.native.arrays import Int64s
 from precede.checker.support.native.kernels import kernel
-from .enabled_actions import UNKNOWN_STEP, MissingSteps
+from .enabled_actions import UNKNOWN_STEP
 from .reduced_successors import ABSORBED, TAKEN, UNSTABLE, ReductionRules, StepUses
 from .state_space import StateSpace
+from .step_tables import MissingSteps
 from .tables import CRASHED_ID, Array, IntMap, find_slot, pair_key
 
 NOT_COMPUTED = UNKNOWN_STEP

@@ -10,14 +10,13 @@ NoNeedlessDelay forbids holding back a message whose predecessors are all delive
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import numpy as np
 
 from precede.checker.core.incarnations import NAME_ONLY
 from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import is_addressed, is_deliverable, past_of_deliveries
 from .message_lookup import matches_id
+from .step_tables import ModelTables
 from .tables import (
     DELIVERY_COUNT,
     FIRST_DELIVERY,
@@ -26,9 +25,6 @@ from .tables import (
     Sends,
     SpaceTables,
 )
-
-if TYPE_CHECKING:
-    from .local_steps import ModelTables
 
 NEGATIVE_INDICES = False
 

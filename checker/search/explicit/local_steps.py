@@ -13,8 +13,6 @@ but not delivered. `protocol_tables` explains *stored* and *carried* messages, w
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
 from .causal_pasts import (
@@ -43,7 +41,6 @@ from .protocol_tables import (
     ATOMIC,
     OPTIONAL,
     RAISES,
-    ProtocolTables,
     find_stored,
     intern_events,
     prepend_packets,
@@ -52,7 +49,9 @@ from .protocol_tables import (
     stored_of,
     tail_of,
 )
+from .settings import StepRules
 from .step_prefetching import prefetch_entries
+from .step_tables import ModelTables, ProtocolTables, StepBatch
 from .tables import (
     COPY_COUNT,
     CRASHED_ID,
@@ -63,12 +62,9 @@ from .tables import (
     MORE,
     NONE,
     STATE,
-    CallResults,
     FactMasks,
-    Messages,
     Pool,
     SpaceTables,
-    StepRules,
 )
 
 NEGATIVE_INDICES = False
@@ -93,41 +89,6 @@ UNKNOWN_EVENT = 2
 OTHER_DESTINATIONS = 3
 NOT_ADDRESSED = 4
 """Codes of `StepRules.error`."""
-
-
-class Copies(NamedTuple):
-    """The packets that the model transmits: sender, receiver and message (-1 for a signal)."""
-
-    sender: Int32s
-    to: Int32s
-    message: Int32s
-    size: Int64s
-
-
-class ModelTables(NamedTuple):
-    """The results of the model's calls, as one argument for kernels. `call_results` fills them."""
-
-    answers: CallResults  # one row for each alternative
-    delivered: Pool  # the messages that alternatives deliver
-    copied: Pool  # the copies that alternatives transmit
-    messages: Messages
-    copies: Copies
-    state_facts: FactMasks  # for each model state
-    packet_facts: FactMasks  # for each copy
-    protocol: ProtocolTables
-
-
-class StepBatch(NamedTuple):
-    """A batch of local steps to build, one entry for each call of the model."""
-
-    local: Int64s  # the local state before the step
-    event: Int64s  # the send event of the received message, or 0
-    kind: Int64s  # SENDING, RECEIVING or INTERNAL
-    dests: Int64s  # the destination set of a send
-    answer: Int64s  # the call's first alternative in `CallResults`, or -1
-    past_slot: Int64s  # scratch of `step_prefetching`: where the step's new past is predicted to be in the hash index
-    local_slot: Int64s  # the same for its new local state
-    result: Int64s  # output: the first step built, WAITS or WAITS_NEEDLESSLY
 
 
 @inlined

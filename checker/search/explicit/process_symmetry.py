@@ -28,12 +28,12 @@ from precede.checker.support.errors import UsageError
 from precede.models import Model
 from . import symmetry_hashes
 from .breadth_first import BreadthFirstSearch
-from .enabled_actions import MissingSteps
 from .fingerprints import count_pairs
 from .hash_compaction import HashCompactionSearch
 from .random_walks import RandomWalks
 from .search import Search
 from .state_space import StateSpace
+from .step_tables import MissingSteps
 from .symmetry_hashes import (
     EVENTS,
     PACKET_AND_PAST,

@@ -34,8 +34,8 @@ from precede.checker.support.verdicts import Verdict
 from precede.models import Message
 from . import local_checks
 from .decoding import Decoder
-from .enabled_actions import MissingSteps
 from .local_checks import FAILED, FIRST_USER_BIT, PACKET_MISSING, PACKET_REDUNDANT, STATE_MISSING, STATE_REDUNDANT
+from .step_tables import MissingSteps
 from .tables import CRASHED_ID, Array, find_slot, pair_key
 
 Properties = tuple[str | UserProperty, ...]

@@ -16,9 +16,7 @@ model state in `earlier`; such a model never restarts its message numbers, so th
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
-from precede.checker.support.native.arrays import Int32s, Int64s
+from precede.checker.support.native.arrays import Int64s
 from precede.checker.support.native.kernels import kernel
 from .interning import intern_held
 from .local_checks import DEADLOCK
@@ -34,21 +32,6 @@ RAISES = 2
 OPTIONAL = DEADLOCK
 """The bits of `ProtocolTables.kinds`. RAISES marks the entry that stands for an exception of the model. OPTIONAL is
 also set in the `flags` of a step, where DEADLOCK cannot occur."""
-
-
-class ProtocolTables(NamedTuple):
-    """The settings and side tables with which local steps are built. Arrays of unused features are empty."""
-
-    forwards: bool  # whether stored and carried messages are tracked
-    partial_sends: bool
-    recovers: bool
-    kinds: Int32s  # for each alternative in `CallResults`: ATOMIC, RAISES and OPTIONAL; 0 beyond its end
-    first_named: Int32s  # for each copy, and one more: where its messages begin in `named`
-    named: Int32s  # the messages in the control information of the copies
-    carried: Int32s  # for each packet: the list of the send events that it carries
-    notices: Int32s  # (n): the copies by which each process is told that this one has crashed
-    events: Int64s  # scratch space
-    delivers_stored: Int64s  # (1): set once a step delivers a stored or carried message
 
 
 @kernel

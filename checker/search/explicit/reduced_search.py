@@ -21,7 +21,6 @@ from precede.checker.support.stop_reason import Stopped
 from precede.models import Model
 from .actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
 from .breadth_first import BreadthFirstSearch
-from .enabled_actions import MissingSteps, SystemConfig
 from .idle_receipts import find_receipts, mark_unstable_receipts
 from .local_checks import DEADLOCK, FAILED, FAILURE, NEEDLESS_DELAY, PROPERTY_BITS
 from .property_monitors import Properties
@@ -41,7 +40,9 @@ from .reduced_successors import (
     intern_state,
 )
 from .search import Search, ViolationSite, split_bits
+from .settings import SystemConfig
 from .state_vectors import CRASHES, FirstViolations, Scratch
+from .step_tables import MissingSteps
 from .tables import Array, new_hash_index, reserve, reserve_hashed
 
 MAX_ROUNDS = 6

@@ -23,7 +23,6 @@ from .actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, REC
 from .enabled_actions import (
     FIFO_DELIVERY,
     UNKNOWN_STEP,
-    MissingSteps,
     blocks_queue,
     has_spontaneous_step,
     has_undelivered,
@@ -53,6 +52,7 @@ from .state_vectors import (
     remove_packet,
     use_fault,
 )
+from .step_tables import MissingSteps
 from .successors import NO_PACKET, record_needless_delays
 from .tables import (
     SpaceTables,

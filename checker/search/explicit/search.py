@@ -21,12 +21,13 @@ from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from ..failures import replay_failure
 from .actions import MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
 from .decoding import Decoder
-from .enabled_actions import RENDEZVOUS, MissingSteps
+from .enabled_actions import RENDEZVOUS
 from .local_checks import FAILED, FAILURE, PROPERTY_BITS
 from .obligations import NO_DUTY, list_obligations
 from .property_monitors import Properties, PropertyMonitor
 from .state_space import StateSpace
 from .state_vectors import FirstViolations, Scratch, Successors
+from .step_tables import MissingSteps
 from .successors import TOO_MANY_ALTERNATIVES, ThreadBuffers, expand_states
 from .tables import CRASHED_ID, Array, StateStore, reserve
 from .visited import new_index, rehash_states

@@ -22,8 +22,9 @@ from precede.checker.support.errors import ModelError
 from precede.models import Step
 from .call_batches import mark_due, next_number, store_receive_steps
 from .call_results import ResultStore
-from .enabled_actions import QUERY, MissingSteps
+from .enabled_actions import QUERY
 from .local_steps import WAITS, WAITS_NEEDLESSLY
+from .step_tables import MissingSteps
 from .tables import CRASHED_ID, Array, SpaceTables
 
 

@@ -27,10 +27,10 @@ from . import call_batches, local_steps
 from .actions import number_places
 from .call_batches import INCARNATION_FACTOR, list_new_receives, list_new_sends, prepare_receives, store_receive_steps
 from .call_results import ResultStore
-from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED, MissingSteps, ScenarioMasks, SystemConfig
+from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED
 from .interning import intern_joint
 from .local_checks import FAILED
-from .local_steps import INTERNAL, ModelTables, StepBatch, build_fault_steps, build_steps, intern_start
+from .local_steps import INTERNAL, build_fault_steps, build_steps, intern_start
 from .parallel_calls import (
     FACTS,
     INTERNAL_CALL,
@@ -42,9 +42,10 @@ from .parallel_calls import (
     ParallelCaller,
     do_nothing,
 )
-from .protocol_tables import ProtocolTables
+from .settings import ScenarioMasks, StepRules, SystemConfig
 from .speculative_calls import SpeculativeCalls, without_queries
-from .tables import CRASHED_ID, NONE, Array, StepRules, Storage, append, reserve, reserve_hashed, reserve_map
+from .step_tables import MissingSteps, ModelTables, ProtocolTables, StepBatch
+from .tables import CRASHED_ID, NONE, Array, Storage, append, reserve, reserve_hashed, reserve_map
 
 Parameters = ParamSpec("Parameters")
 Found = TypeVar("Found")

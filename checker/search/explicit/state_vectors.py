@@ -12,13 +12,15 @@ step* is that process's reaction to an event. An *action* is the number of a tra
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
 from precede.checker.support.native.arrays import Bools, Bytes, Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import inlined, kernel
 from .local_checks import ALL_BITS, NEEDLESS_DELAY, PROPERTY_BITS
+from .settings import SystemConfig
+from .step_tables import MissingSteps
 from .tables import (
     CRASHED_ID,
     LocalSteps,
@@ -27,9 +29,6 @@ from .tables import (
     SpaceTables,
     mix,
 )
-
-if TYPE_CHECKING:
-    from .enabled_actions import MissingSteps, SystemConfig
 
 NEGATIVE_INDICES = False
 

@@ -10,14 +10,13 @@ a send that is new and delivers nothing. A wrong prediction costs a useless load
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import inlined, prefetch
 from .causal_pasts import bit_in_word, hash_send, newest_after_delivery, slot_of
 from .interning import hash_local, hash_packet
+from .step_tables import ModelTables, StepBatch
 from .tables import (
     COPY_COUNT,
     DEPENDS,
@@ -32,9 +31,6 @@ from .tables import (
     fold,
     mix,
 )
-
-if TYPE_CHECKING:
-    from .local_steps import ModelTables, StepBatch
 
 NEGATIVE_INDICES = False
 

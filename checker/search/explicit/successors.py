@@ -24,7 +24,6 @@ from .causal_pasts import is_subset
 from .enabled_actions import (
     RENDEZVOUS,
     UNKNOWN_STEP,
-    MissingSteps,
     has_spontaneous_step,
     has_undelivered,
     look_up_others,
@@ -70,6 +69,7 @@ from .state_vectors import (
     transmit,
     use_fault,
 )
+from .step_tables import MissingSteps
 from .tables import (
     LocalSteps,
     SpaceTables,

@@ -17,8 +17,8 @@ import numpy as np
 from precede.checker.support.native.arrays import Int32s, Int64s, Integer, Word, Words
 from precede.checker.support.native.kernels import kernel
 from .causal_pasts import has_bit
-from .enabled_actions import MissingSteps
 from .fingerprints import probe_fingerprint
+from .step_tables import MissingSteps
 from .tables import (
     MAX_LOAD,
     LocalStates,

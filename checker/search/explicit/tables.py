@@ -12,16 +12,14 @@ bit for each possible message. A *copy* is the model's packet for one destinatio
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from precede.checker.support.native.arrays import Bytes, Int32s, Int64s, Integer, Word, Words
 from precede.checker.support.native.kernels import kernel, prefetch
-
-if TYPE_CHECKING:
-    from .enabled_actions import ScenarioMasks, SystemConfig
+from .settings import ScenarioMasks, StepRules, SystemConfig
 
 NEGATIVE_INDICES = False
 
@@ -240,17 +238,6 @@ class StateStore(NamedTuple):
     action: Int32s
     table: Words  # high half of the state's hash, and its number + 1
     size: Int64s
-
-
-class StepRules(NamedTuple):
-    """The settings needed to build a local step."""
-
-    dest_bits: Words  # each destination set as a bit mask
-    per_process: int  # the most messages of one sender
-    judge_facts: bool  # whether to check Minimality
-    has_internal: bool
-    takes_own: bool  # a sender receives its own copy within the send
-    error: Int64s  # (2): the code (see `local_steps`) and the process of a model error; code 0 for none
 
 
 class SpaceTables(NamedTuple):

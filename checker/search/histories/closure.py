@@ -36,7 +36,7 @@ from .channel_order import offer_in_order
 from .index import index_events, index_locals, index_packets, list_senders
 from .pairing import count_unknown_ahead, pair_late, pair_locals, pair_packets
 from .symmetry import EVERY_ORBIT, MAX_FULL_CHECK_PAIRS, checksum_receipts, checksum_sends, hash_events, new_symmetry
-from .tables import CHECK_ONLY, DROPPED, iter_pair_batches, new_index, new_pair_buffer
+from .tables import CHECK_ONLY, DROPPED, Span, iter_pair_batches, new_index, new_pair_buffer
 from .violations import any_unjustified_wait, record_initial, record_internals, record_receives, record_sends
 
 BATCH_SIZE = 1 << 14
@@ -53,9 +53,9 @@ FRONTIER_CHUNK = 1 << 16
 class PendingRanges(NamedTuple):
     """The ranges of local states, packets and send events that are not processed yet."""
 
-    locals: tuple[int, int]
-    packets: tuple[int, int]
-    events: tuple[int, int]
+    locals: Span
+    packets: Span
+    events: Span
 
 
 class Closure:
@@ -113,7 +113,7 @@ class Closure:
     def _run_rounds(self) -> None:
         while not self._must_stop():
             new = self._take_pending()
-            if new.locals[0] == new.locals[1] and new.packets[0] == new.packets[1]:
+            if new.locals.is_empty and new.packets.is_empty:
                 self.complete = True
                 return
             self.rounds += 1
@@ -128,10 +128,10 @@ class Closure:
 
     def _take_pending(self) -> PendingRanges:
         space = self.space
-        locals_ = self._indexed_locals, int(space.locals.size[0])
-        packets = self._indexed_packets, int(space.packets.size[0])
-        events = self._indexed_events, int(space.sends.size[0])
-        self._indexed_locals, self._indexed_packets, self._indexed_events = locals_[1], packets[1], events[1]
+        locals_ = Span(self._indexed_locals, int(space.locals.size[0]))
+        packets = Span(self._indexed_packets, int(space.packets.size[0]))
+        events = Span(self._indexed_events, int(space.sends.size[0]))
+        self._indexed_locals, self._indexed_packets, self._indexed_events = locals_.end, packets.end, events.end
         return PendingRanges(locals_, packets, events)
 
     def _add_to_index(self, new: PendingRanges) -> None:
@@ -140,23 +140,23 @@ class Closure:
         locals_, packets, events = new
         self._grow_index()
         index_events(self.index, space.pasts, space.sends, *events)
-        self.symmetry = symmetry.reserve_symmetry(self.symmetry, events[1])
+        self.symmetry = symmetry.reserve_symmetry(self.symmetry, events.end)
         hash_events(space.kernel_tables, self.symmetry, *events)
-        begin = locals_[0]
+        begin = locals_.begin
         while True:
             index = self.index
             reserve(index.cells, max(len(index.cells.item) // 2, 4 * len(index.frontiers.owner)))
-            extra = min(locals_[1] - begin, FRONTIER_CHUNK)
+            extra = min(locals_.end - begin, FRONTIER_CHUNK)
             index = self.index = index._replace(frontiers=reserve_hashed(index.frontiers, extra))
             max_frontiers, end = int(index.frontiers.size[0]) + extra, begin
-            while begin == end < locals_[1]:  # until the kernel needs more capacity
+            while begin == end < locals_.end:  # until the kernel needs more capacity
                 if self.watch.is_interrupted():
                     return
-                end = min(begin + INDEX_CHUNK, locals_[1])
+                end = min(begin + INDEX_CHUNK, locals_.end)
                 begin = index_locals(index, space.kernel_tables, self.symmetry, begin, end, max_frontiers)
-            if begin == locals_[1]:
+            if begin == locals_.end:
                 break
-        self._late = index_packets(self.index, space.kernel_tables, *packets, events[0])
+        self._late = index_packets(self.index, space.kernel_tables, *packets, events.begin)
 
     def _grow_index(self) -> None:
         """Give the index one entry for each local state, packet and event."""
@@ -226,7 +226,8 @@ class Closure:
 
         def serve_workers() -> None:
             begin_batches(ahead + 1)
-            space.caller.collect(begun[0][1])
+            _, earliest = begun[0]
+            space.caller.collect(earliest)
 
         def run_kernel(kernel: Callable[[], object]) -> None:
             if has_thread and any(batch.blocks for _, batch in begun):
@@ -317,20 +318,20 @@ class Closure:
         scratch = np.zeros(space.processes, np.int32)
 
         def new_locals(begin: int) -> int:
-            return pair_locals(self.index, space.kernel_tables, self.symmetry, self.buffer, begin, locals_[1], scratch)
+            return pair_locals(self.index, space.kernel_tables, self.symmetry, self.buffer, begin, locals_.end, scratch)
 
         def new_packets(begin: int) -> int:
             return pair_packets(
-                self.index, space.kernel_tables, self.symmetry, self.buffer, begin, packets[1], locals_[0], scratch
+                self.index, space.kernel_tables, self.symmetry, self.buffer, begin, packets.end, locals_.begin, scratch
             )
 
         def late_packets(begin: int) -> int:
-            return pair_late(self.index, space.kernel_tables, self.buffer, begin, locals_[0], packets[0])
+            return pair_late(self.index, space.kernel_tables, self.buffer, begin, locals_.begin, packets.begin)
 
         yield from iter_pair_batches(self, new_locals, *locals_)
         yield from iter_pair_batches(self, new_packets, *packets)
         if self._late:
-            yield from iter_pair_batches(self, late_packets, 0, locals_[0])
+            yield from iter_pair_batches(self, late_packets, 0, locals_.begin)
 
     @property
     def retained(self) -> Array:

@@ -30,6 +30,18 @@ CHECK_ONLY = -2
 """Like `SATURATED`, for a local state that is retained only for the symmetry test (see `symmetry`)."""
 
 
+class Span(NamedTuple):
+    """The entries `begin` to `end - 1` of a table."""
+
+    begin: int
+    end: int
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether there is no such entry."""
+        return self.begin == self.end
+
+
 class Frontiers(NamedTuple):
     """Frontiers that allow another send. Entry 0 means none; entries 1 to n are those of the initial states."""
 

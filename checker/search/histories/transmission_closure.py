@@ -18,14 +18,14 @@ import numpy as np
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.support.stop_reason import Stopped, StopReason
-from ..explicit.enabled_actions import MissingSteps
 from ..explicit.local_checks import NEEDLESS_DELAY
 from ..explicit.local_steps import WAITS_NEEDLESSLY
 from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import StateSpace
+from ..explicit.step_tables import MissingSteps
 from ..explicit.tables import Array, reserve, reserve_hashed
 from .channel_order import offer_in_order
-from .tables import iter_pair_batches, new_pair_buffer
+from .tables import Span, iter_pair_batches, new_pair_buffer
 from .transmission_faults import count_unknown_parcels, drop_excess_faults, take_crashes, take_receipts
 from .transmission_pairing import index_nodes, index_parcels, index_transmissions, pair_nodes, pair_parcels
 from .transmission_steps import count_sends, intern_knowledge, intern_node, take_internals, take_sends
@@ -81,7 +81,7 @@ class TransmissionClosure:
             if self.net.has_others[0] and self.max_sends < self.space.bounds.sends:
                 self._restart(self.space.bounds.sends)
             events, nodes, parcels = (self._take_pending(name) for name in ("events", "nodes", "parcels"))
-            if nodes[0] == nodes[1]:
+            if nodes.is_empty:
                 self.complete = True
                 return
             self._index_range(index_transmissions, *events)
@@ -109,10 +109,10 @@ class TransmissionClosure:
         sizes = int(self.net.nodes.size[0]), self.pairs, int(self.net.parcels.size[0]) - 1
         return self.watch.must_stop(*sizes, self.rounds, "histories")
 
-    def _take_pending(self, name: str) -> tuple[int, int]:
+    def _take_pending(self, name: str) -> Span:
         begin, end = self._indexed[name], int(getattr(self.net, name).size[0])
         self._indexed[name] = end
-        return begin, end
+        return Span(begin, end)
 
     def _index_range(self, index_kernel: Any, begin: int, end: int) -> None:
         while begin < end:
@@ -144,12 +144,12 @@ class TransmissionClosure:
                 take(self.net, space.kernel_tables, self.violations, chosen)
         return True
 
-    def _process_pairs(self, nodes: tuple[int, int], parcels: tuple[int, int]) -> bool:
+    def _process_pairs(self, nodes: Span, parcels: Span) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
         sends, (first, end) = self.space.bounds.sends, nodes
         new_nodes = iter_pair_batches(self, lambda i: int(pair_nodes(self.net, self.buffer, i, end, sends)), *nodes)
         new_parcels = iter_pair_batches(
-            self, lambda i: int(pair_parcels(self.net, self.buffer, i, parcels[1], first, sends)), *parcels
+            self, lambda i: int(pair_parcels(self.net, self.buffer, i, parcels.end, first, sends)), *parcels
         )
         return all(map(self._receive, new_nodes)) and all(map(self._receive, new_parcels))
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Words
-from ..explicit.enabled_actions import SystemConfig
+from ..explicit.settings import SystemConfig
 from ..explicit.tables import Array, HeldLists, new_hash_index
 from .tables import Cells, Frontiers
 

@@ -14,14 +14,13 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from precede.checker.search.explicit.enabled_actions import ScenarioMasks, SystemConfig
+from precede.checker.search.explicit.settings import ScenarioMasks, StepRules, SystemConfig
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.tables import (
     MAX_LOAD,
     Array,
     IntMap,
     SpaceTables,
-    StepRules,
     Storage,
     find_slot,
     new_hash_index,

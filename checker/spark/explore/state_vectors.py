@@ -11,7 +11,7 @@ from typing import Protocol
 import numpy as np
 import pyarrow as pa
 
-from precede.checker.search.explicit.enabled_actions import SystemConfig
+from precede.checker.search.explicit.settings import SystemConfig
 from precede.checker.search.explicit.tables import Array, LocalStates, Packets, Pasts
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.native.arrays import Int32s, Integers

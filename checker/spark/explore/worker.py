@@ -17,10 +17,10 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.search.explicit.enabled_actions import MissingSteps
 from precede.checker.search.explicit.local_checks import PROPERTY_BITS
 from precede.checker.search.explicit.search import BLOCK_SIZE
 from precede.checker.search.explicit.state_vectors import FirstViolations, Scratch, Successors
+from precede.checker.search.explicit.step_tables import MissingSteps
 from precede.checker.search.explicit.successors import ThreadBuffers, expand_states
 from precede.checker.search.explicit.tables import Array
 from .fingerprints import fingerprint_states
