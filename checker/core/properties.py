@@ -76,6 +76,8 @@ class UserProperty:
     """Whether it is a user's property of packets, which `judge_signal` applies to signals. Precede's own are not."""
     is_about_messages: bool = False
     """Whether it reads `packet.message` without a test of the packet's type, so that it says nothing of signals."""
+    is_about_signals: bool = False
+    """Whether it names the class `Signal`, so that an exception on a signal is its own mistake."""
 
 
 class SignalVerdict(NamedTuple):
@@ -90,12 +92,15 @@ def judge_signal(item: UserProperty, values: Mapping[str, Any]) -> SignalVerdict
 
     A signal has no `message`, and often other control information than the packets for which the property was written.
     So the signal is skipped if the property is about messages, or fails on it. The caller must report that.
+    Raises PropertyError if a property fails that was written for signals too.
     """
     if item.is_about_messages:
         return SignalVerdict(False, "it reads packet.message, which a signal lacks")
     try:
         return SignalVerdict(not item.judge(**{name: values[name] for name in item.needs}))
     except PropertyError as error:
+        if item.is_about_signals:
+            raise
         return SignalVerdict(False, f"on a signal, it {str(error).removeprefix(f'property {item.name} ')}")
 
 
@@ -268,24 +273,23 @@ def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> 
     item = UserProperty(spec, kind, needs, predicate, words=description, function=function)
     if kind != "packet":
         return item
-    return replace(item, covers_signals=True, is_about_messages=_assumes_message(inner.__code__))
+    codes = list(_nested_codes(inner.__code__))
+    names = {name for code in codes for name in (*code.co_names, *code.co_freevars)}
+    is_about_messages = names.isdisjoint(TYPE_TESTS) and any(map(_reads_message, codes))
+    return replace(item, covers_signals=True, is_about_messages=is_about_messages, is_about_signals="Signal" in names)
 
 
-def _assumes_message(code: CodeType) -> bool:
-    """Return whether a function reads `packet.message`, and has no means to tell a signal from a packet.
+def _reads_message(code: CodeType) -> bool:
+    """Return whether code contains `packet.message`.
 
     Calling it would not always show that: `is_small(packet.control) and packet.message.number < 3` may return False
     for a signal without getting to the attribute.
     """
-    codes = list(_nested_codes(code))
-    names = {name for each in codes for name in (*each.co_names, *each.co_freevars)}
-    if names & TYPE_TESTS:
-        return False
-    for each in codes:
-        for load, attribute in pairwise(dis.get_instructions(each)):
-            variable = load.argval[-1] if isinstance(load.argval, tuple) and load.argval else load.argval
-            if variable == "packet" and attribute.opname == "LOAD_ATTR" and attribute.argval == "message":
-                return True
+    for load, attribute in pairwise(dis.get_instructions(code)):
+        # From Python 3.13 on, one instruction may load two variables.
+        variable = load.argval[-1] if isinstance(load.argval, tuple) and load.argval else load.argval
+        if variable == "packet" and attribute.opname == "LOAD_ATTR" and attribute.argval == "message":
+            return True
     return False
 
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from precede import check, explore
+from precede.checker.support.errors import PropertyError
 from precede.models import Joint, Model, Signal, Step
 
 CASES = Path(__file__).parents[1] / "cases" / "check"
@@ -85,6 +86,13 @@ def test_a_property_that_tells_signals_apart_is_applied_to_both() -> None:
 def test_the_past_of_a_signal_is_that_of_its_sender_after_the_step(search: dict[str, Any]) -> None:
     assert outcome(ONLY_SIGNALS, lambda packet, past: len(past.sent) == 1, **search)["verdict"] != "violated"
     assert outcome(ONLY_SIGNALS, lambda packet, past: not past.sent, **search)["verdict"] == "violated"
+
+
+@pytest.mark.parametrize("search", SEARCHES, ids=["states", "histories", "directed"])
+def test_an_exception_of_a_property_that_was_written_for_signals_is_an_error(search: dict[str, Any]) -> None:
+    with pytest.raises(PropertyError, match="raised TypeError") as raised:
+        outcome(MIXED, lambda packet: not isinstance(packet, Signal) or packet.control > 0, **search)
+    assert len(raised.value.trace.steps) == 1
 
 
 class Silent(Model):

@@ -245,8 +245,8 @@ class PropertyMonitor:
         return flags
 
     def _evaluate_signal(self, packet: int, sender: int) -> int:
-        """Return the bits of the properties that a signal violates. `sender` is the local state after its step."""
-        space, bits = self.space, 0
+        """Return the flags that the properties set for a signal. `sender` is the local state after its step."""
+        space, flags = self.space, 0
         for checks in self._signal_checks.values():
             reads_past = "past" in checks.item.needs
             past = int(space.locals.past[sender]) if reads_past else 0
@@ -256,10 +256,14 @@ class PropertyMonitor:
                     "packet": space.model.copies[space.packets.copy[packet]],
                     "past": self.decoder.decode_past(past) if reads_past else None,
                 }
-                checks.verdicts[packet, past] = judge_signal(checks.item, values)
+                try:
+                    checks.verdicts[packet, past] = judge_signal(checks.item, values)
+                except PropertyError as error:
+                    space.model.defer(error)
+                    return FAILED
             if checks.verdicts[packet, past].is_violated:
-                bits |= checks.bit
-        return bits
+                flags |= checks.bit
+        return flags
 
     def collect_evidence(self, is_reached: Array) -> dict[str, Evidence]:
         """Count the instances of each property whose instances are not just the sends or deliveries.
