@@ -118,7 +118,7 @@ def test_every_verdict_is_an_enumeration() -> None:
         ("study simulate rst --engine model --processes 2 --warmup 0 --measured 1", 0),
         pytest.param("study compare rst --processes 2 --seeds 1 --warmup 0 --measured 2", 0, marks=pytest.mark.slow),
         ("study claims SAMPLES/study", 0),
-        pytest.param("study throughput --algorithm rst --processes 3", 0, marks=pytest.mark.slow),
+        pytest.param("study throughput --algorithms rst --processes 3 --deliveries 100", 0, marks=pytest.mark.slow),
         pytest.param("bounded rst --steps 2 --property CausalOrder", 3, marks=pytest.mark.slow),
         pytest.param("prove bss --seeds 1", 0, marks=pytest.mark.slow),
         pytest.param("prove rst --reading RST-1b", 12, marks=pytest.mark.slow),

@@ -42,9 +42,6 @@ from precede.checker.support.errors import ConfigurationError, ModelError, Usage
 from precede.models import Packet
 from tests.common.fixtures.random_problems import Problem as RandomProblem
 from tests.common.fixtures.random_problems import (
-    draw_faulty_problem,
-    draw_problem,
-    draw_resending_problem,
     explore_problem,
     format_script,
 )
@@ -93,71 +90,58 @@ def states_are_usual(model: Any, states: Any) -> bool:
 
 @patch.object(random_walks, "MAX_WALK_LENGTH", MAX_WALK)
 @patch.object(walks, "MAX_STEPS", MAX_WALK)
-def compare_engines(seed: int, tally: Counter[str], draw: Callable[[int], Any] = draw_problem) -> list[str]:
-    """Return the disagreements on the problem of a seed, and count in `tally` what was compared and what was not."""
+def _compare(problem: RandomProblem, tally: Counter[str], check: Callable[[Comparison], Iterator[str]]) -> list[str]:
+    """Return the disagreements that `check` finds, and count in `tally` what was compared and what was not."""
     with tempfile.TemporaryDirectory() as folder:
         try:
-            comparison = Comparison(seed, Path(folder), tally, draw)
+            comparison = Comparison(problem, Path(folder), tally)
         except (TooManyStates, ConfigurationError) as error:
             tally["skipped: too large" if isinstance(error, TooManyStates) else "skipped: impossible scenario"] += 1
             return []
         tally.update({"models": 1, "states": len(comparison.found.states)})
-        return list(comparison.find_disagreements())
+        return list(check(comparison))
 
 
-def compare_faulty(seed: int, tally: Counter[str]) -> list[str]:
-    """Like `compare_engines`, with three or more kinds of fault."""
-    return compare_engines(seed, tally, draw_faulty_problem)
+def compare_engines(problem: RandomProblem, tally: Counter[str]) -> list[str]:
+    """Return one line for each engine that disagrees with the reference, and count in `tally` what was compared."""
+    return _compare(problem, tally, lambda comparison: comparison.find_disagreements())
 
 
-def draw_strict_problem(seed: int) -> RandomProblem:
-    """Return a problem whose model raises on every call that no run makes. Raises TooManyStates."""
-    problem = (draw_faulty_problem if seed % 3 == 0 else draw_problem)(seed)
-    explorer, found = explore_problem(problem)
+def compare_strict(problem: RandomProblem, tally: Counter[str]) -> list[str]:
+    """Like `compare_engines`, with the model changed so that it raises on every call that no run makes."""
+    try:
+        explorer, found = explore_problem(problem)
+    except TooManyStates:
+        tally["skipped: too large"] += 1
+        return []
     model = make_strict(problem.model, list_real_calls(explorer, found).keys())
-    return RandomProblem(model, explorer.bounds, explorer.script, problem.keep_orders)
+    return compare_engines(RandomProblem(model, explorer.bounds, explorer.script, problem.keep_orders), tally)
 
 
-def compare_strict(seed: int, tally: Counter[str]) -> list[str]:
-    """Like `compare_engines`, on a model that raises on every call that no run makes."""
-    return compare_engines(seed, tally, draw_strict_problem)
-
-
-def compare_failing(seed: int, tally: Counter[str]) -> list[str]:
+def compare_failing(problem: RandomProblem, tally: Counter[str]) -> list[str]:
     """Let a model raise on one call that some run makes. Return the engines that do not report it, with its run."""
-    with tempfile.TemporaryDirectory() as folder:
-        try:
-            comparison = Comparison(seed, Path(folder), tally)
-        except (TooManyStates, ConfigurationError):
-            tally["skipped"] += 1
-            return []
-        tally["models"] += 1
+
+    def check(comparison: Comparison) -> Iterator[str]:
         names = ("bfs", "dfs", "fingerprints", "histories", "auto")
-        return list(comparison.run_checks({name: partial(comparison.check_failure, name) for name in names}))
+        return comparison.run_checks({name: partial(comparison.check_failure, name) for name in names})
+
+    return _compare(problem, tally, check)
 
 
 def is_anything(state: Any) -> bool:
     return True
 
 
-def compare_reduction(seed: int, tally: Counter[str]) -> list[str]:
-    """Like `compare_engines`, for partial-order reduction alone, on a model that retransmits."""
-    with tempfile.TemporaryDirectory() as folder:
-        try:
-            comparison = Comparison(seed, Path(folder), tally, draw_resending_problem)
-        except TooManyStates:
-            tally["skipped: too large"] += 1
-            return []
-        tally.update({"models": 1, "states": len(comparison.found.states)})
-        return list(comparison.run_checks({"reduced": comparison.check_reduced}))
+def compare_reduction(problem: RandomProblem, tally: Counter[str]) -> list[str]:
+    """Like `compare_engines`, for partial-order reduction alone."""
+    return _compare(problem, tally, lambda comparison: comparison.run_checks({"reduced": comparison.check_reduced}))
 
 
 class Comparison:
     """One random problem with the reference's results. The `check_` methods raise AssertionError."""
 
-    def __init__(self, seed: int, folder: Path, tally: Counter[str], draw: Callable[[int], Any] = draw_problem) -> None:
-        self.seed, self.folder, self.tally = seed, folder, tally
-        problem = draw(seed)
+    def __init__(self, problem: RandomProblem, folder: Path, tally: Counter[str]) -> None:
+        self.seed, self.folder, self.tally = problem.model.seed, folder, tally
         self.explorer, self.found = explore_problem(problem)
         self.bounds, self.scenario = self.explorer.bounds, None
         if self.explorer.script:
@@ -165,7 +149,7 @@ class Comparison:
             self.bounds = scripted_bounds(self.scenario, self.bounds)
         self.verdicts, self.expect = Verdicts(self.explorer, self.found), cache(self._expect)
         self.loaded = load_model(problem.model)
-        random = Random(seed)  # engines keep less detail for fewer properties, so the selection varies
+        random = Random(self.seed)  # engines keep less detail for fewer properties, so the selection varies
         selected = [name for name in BUILT_IN_PROPERTIES if name != "TotalOrder" and random.random() < 0.7] + [
             "Integrity"
         ]

@@ -62,7 +62,7 @@ def test_large_levels_in_eight_shards_agree_with_the_reference(seed: int, monkey
     shrink_blocks(monkeypatch, 4, 2)
     monkeypatch.setattr(blocks, "MIN_PARALLEL_STATES", 10**6)  # waking threads for so few states is slow
     with use_workers(8):
-        assert compare_engines(seed, Counter()) == [], draw_problem(seed)
+        assert compare_engines(draw_problem(seed), Counter()) == [], draw_problem(seed)
 
 
 class Buffers:

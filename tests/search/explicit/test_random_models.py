@@ -1,8 +1,8 @@
 """All engines agree with the reference explorer on random models, bounds, faults and scenarios.
 
-A long run, from a chosen seed on; with 0 seconds it takes that one seed:
+A longer run, which shrinks the first failure to a small problem:
 
-    PRECEDE_FUZZ_SECONDS=900 PRECEDE_FUZZ_SEED=1000 pytest -n 0 -m sweep tests/search/explicit/test_random_models.py
+    PRECEDE_FUZZ_SECONDS=900 PRECEDE_FUZZ_SEED=1000 pytest -n 0 -m fuzz tests/search/explicit/test_random_models.py
 """
 
 from __future__ import annotations
@@ -12,34 +12,54 @@ import subprocess
 import sys
 import time
 from collections import Counter
+from contextlib import suppress
 from itertools import count
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
+from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.search.explicit import reduced_search
-from tests.common.fixtures.random_problems import (
+from precede.checker.support.errors import ConfigurationError
+from tests.common.fixtures.problem_strategies import (
     FAULT_COMBINATIONS,
-    draw_faulty_problem,
-    draw_problem,
-    draw_resending_problem,
+    MODEL_WEIGHTS,
+    faulty_problems,
+    problems,
+    resending_problems,
 )
+from tests.common.fixtures.random_models import TRAITS, Direct, Resending
+from tests.common.fixtures.random_problems import Problem, draw_problem
 from tests.common.oracles.engine_comparison import (
     Comparison,
     compare_engines,
     compare_failing,
-    compare_faulty,
     compare_reduction,
     compare_strict,
-    draw_strict_problem,
 )
+from tests.common.oracles.reference_explorer import TooManyStates
+from tests.common.support.fuzzing import check_examples
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
 """Seeds that exposed bugs: a packet to a crashed process, rendezvous, a duplicate in a scenario, a self-send."""
 SEEDS = (*range(1, 9), 16, *REGRESSIONS)
+EVERY_FAULT = {"duplicates": 1, "losses": 1, "crashes": 1, "restarts": 1}
+EXAMPLES_PER_BATCH = 10
+"""After ten examples Hypothesis mostly mutates earlier ones, often in a trait that the model never asks for. Short
+batches give more different problems, and the time limit can be looked at between them."""
+
+
+def check_batches(strategy: Any, check: Any, batches: int) -> None:
+    """Call `check` with this many batches of examples."""
+    for batch in range(batches):
+        check_examples(strategy, check, EXAMPLES_PER_BATCH, batch)
+
+
+def resending_problem(seed: int, sends: int, dests: str, **faults: int) -> Problem:
+    """Return a problem of two processes that retransmit."""
+    return Problem(Resending(seed), Bounds(2, sends, dests=dests, **faults), None, False)
 
 
 def test_the_reference_imports_no_engine() -> None:
@@ -53,7 +73,7 @@ def test_the_reference_imports_no_engine() -> None:
 @pytest.mark.parametrize("seed", SEEDS)
 def test_all_engines_agree_with_the_reference(seed: int) -> None:
     tally: Counter[str] = Counter()
-    assert compare_engines(seed, tally) == [], draw_problem(seed)
+    assert compare_engines(draw_problem(seed), tally) == [], draw_problem(seed)
     assert tally["models"] == 1
 
 
@@ -67,27 +87,70 @@ def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
 
 
 @pytest.mark.parametrize(
-    ("compare", "seed"),
-    [(compare_faulty, 6), (compare_strict, 5), (compare_failing, 2)],
+    ("compare", "problem"),
+    [
+        (compare_engines, resending_problem(6, 2, "unicast", **EVERY_FAULT)),
+        (compare_strict, draw_problem(5)),
+        (compare_failing, draw_problem(2)),
+    ],
     ids=["four faults", "strict", "failing"],
 )
-def test_all_engines_agree_with_the_reference_on_faults_and_exceptions(compare: Any, seed: int) -> None:
+def test_all_engines_agree_with_the_reference_on_faults_and_exceptions(compare: Any, problem: Problem) -> None:
     tally: Counter[str] = Counter()
-    assert compare(seed, tally) == [] and tally["models"] == 1
+    assert compare(problem, tally) == [] and tally["models"] == 1
 
 
+@pytest.mark.fuzz
 def test_faulty_problems_take_every_combination_of_three_or_more_faults() -> None:
-    bounds = [draw_faulty_problem(seed).bounds for seed in range(len(FAULT_COMBINATIONS))]
-    combinations = {tuple(map(bool, (*b.faults, b.partial_sends))) for b in bounds}
-    assert Counter(map(sum, combinations)) == {3: 6, 4: 4, 5: 1}
+    assert Counter(map(len, set(FAULT_COMBINATIONS))) == {3: 6, 4: 4, 5: 1}
+    drawn: list[Problem] = []
+    check_batches(faulty_problems(), drawn.append, 15)
+    assert len({tuple(map(bool, (*p.bounds.faults, p.bounds.partial_sends))) for p in drawn}) == 11
+
+
+@pytest.mark.fuzz
+def test_the_strategy_covers_all_channels_faults_and_kinds_of_model() -> None:
+    drawn: list[Problem] = []
+    check_batches(problems(), drawn.append, 20)
+    models, bounds, scripts, _ = zip(*drawn, strict=True)
+    assert set(map(type, models)) == set(MODEL_WEIGHTS)
+    assert {trait for model in models for trait in model.traits} == set(TRAITS)
+    assert {b.channel for b in bounds} == set(CHANNELS) and {b.dests for b in bounds} == set(DESTS)
+    assert all(any(getattr(b, fault) for b in bounds) for fault in (*EVERY_FAULT, "partial_sends"))
+    assert any(script and script.arrivals for script in scripts)
 
 
 def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """The layer through which all engines call a model is patched to drop alternatives. The reference must disagree."""
     receive = ModelCalls.receive
     monkeypatch.setattr(ModelCalls, "receive", lambda *arguments: receive(*arguments)[:1])
-    branching = (seed for seed in SEEDS if draw_problem(seed).model.has("branch receive"))
-    assert any("AssertionError" in line for seed in branching for line in compare_engines(seed, Counter()))
+    branching = (problem for problem in map(draw_problem, SEEDS) if problem.model.has("branch receive"))
+    assert any("AssertionError" in line for problem in branching for line in compare_engines(problem, Counter()))
+
+
+@pytest.mark.fuzz
+def test_a_planted_mistake_shrinks_to_a_minimal_problem(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """The engines are patched to drop a delivery that the model does not record, as only one without a clock does."""
+    receive = ModelCalls.receive
+
+    def receive_wrongly(*arguments: Any) -> Any:
+        return tuple(step for step in receive(*arguments) if step.state.done or not step.delivered)
+
+    monkeypatch.setattr(ModelCalls, "receive", receive_wrongly)
+    failing: list[Problem] = []
+
+    def check(problem: Problem) -> None:
+        with suppress(TooManyStates, ConfigurationError):
+            comparison = Comparison(problem, tmp_path, Counter())
+            failing.append(problem)
+            comparison.check_search("bfs")
+            failing.pop()
+
+    with pytest.raises(AssertionError):
+        check_batches(problems(), check, 20)
+    first, shrunk = failing[0], failing[-1]
+    assert len(first.model.traits) > 5
+    assert shrunk == Problem(Direct(0, ("no clock",)), Bounds(2, 1, dests="unicast"), None, False)
 
 
 def without_faults(**faults: int) -> Any:
@@ -97,50 +160,61 @@ def without_faults(**faults: int) -> Any:
 
 
 UNSOUND_REDUCTIONS = {
-    "no test of stability": (74, "mark_unstable_receipts", lambda search: False),
-    "no cycle condition": (79, "has_fair_component", lambda *arguments: False),
-    "no deferred losses": (48, "expand_reduced", without_faults(losses=0)),
-    "no deferred duplicates": (59, "expand_reduced", without_faults(duplicates=0)),
+    "no test of stability": (resending_problem(74, 2, "multicast"), "mark_unstable_receipts", lambda search: False),
+    "no cycle condition": (
+        resending_problem(79, 2, "broadcast", losses=1),
+        "has_fair_component",
+        lambda *arguments: False,
+    ),
+    "no deferred losses": (resending_problem(48, 3, "broadcast", losses=2), "expand_reduced", without_faults(losses=0)),
+    "no deferred duplicates": (
+        resending_problem(59, 2, "broadcast", **EVERY_FAULT),
+        "expand_reduced",
+        without_faults(duplicates=0),
+    ),
 }
-"""For each mistake, a seed that exposes it, and the attribute of `reduced_search` to replace."""
+"""For each mistake, a problem that exposes it, and the attribute of `reduced_search` to replace."""
 
 
 @pytest.mark.parametrize("mistake", UNSOUND_REDUCTIONS)
 def test_the_reduction_agrees_with_the_reference_and_an_unsound_one_does_not(
     mistake: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    seed, name, replacement = UNSOUND_REDUCTIONS[mistake]
-    comparison = Comparison(seed, tmp_path, Counter(), draw_resending_problem)
+    problem, name, replacement = UNSOUND_REDUCTIONS[mistake]
+    comparison = Comparison(problem, tmp_path, Counter())
     comparison.check_reduced()
     monkeypatch.setattr(reduced_search, name, replacement)
     with pytest.raises(AssertionError, match=r"'holds'.*violated"):
         comparison.check_reduced()
 
 
-@pytest.mark.sweep
+@pytest.mark.fuzz
 @pytest.mark.parametrize(
-    ("compare", "draw"),
+    ("compare", "strategy"),
     [
-        (compare_engines, draw_problem),
-        (compare_reduction, draw_resending_problem),
-        (compare_faulty, draw_faulty_problem),
-        (compare_strict, draw_strict_problem),
-        (compare_failing, draw_problem),
+        (compare_engines, problems()),
+        (compare_reduction, resending_problems()),
+        (compare_engines, faulty_problems()),
+        (compare_strict, problems() | faulty_problems()),
+        (compare_failing, problems()),
     ],
     ids=["all", "reduced", "faulty", "strict", "failing"],
 )
-def test_all_engines_agree_on_many_random_models(compare: Any, draw: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    first = int(os.environ.get("PRECEDE_FUZZ_SEED", "0"))
+def test_all_engines_agree_on_many_random_models(
+    compare: Any, strategy: Any, capsys: pytest.CaptureFixture[str]
+) -> None:
+    seed = os.environ.get("PRECEDE_FUZZ_SEED", "0")
     deadline = time.monotonic() + float(os.environ.get("PRECEDE_FUZZ_SECONDS", "30"))
     tally: Counter[str] = Counter()
-    failed = []
+
+    def check(problem: Problem) -> None:
+        assert compare(problem, tally) == []
+
+    for batch in count():
+        check_examples(strategy, check, EXAMPLES_PER_BATCH, f"{seed}.{batch}")
+        if time.monotonic() >= deadline:
+            break
     with capsys.disabled():
-        for seed in count(first):
-            if disagreements := compare(seed, tally):
-                failed.append(seed)
-                print(f"\nseed {seed}: {draw(seed)}", *disagreements, sep="\n  ", flush=True)
-            if time.monotonic() >= deadline:
-                break
-        print(f"\ncompared {tally['models']:,} models, seeds {first} to {seed}; failing seeds: {failed}")
+        print(f"\ncompared {tally['models']:,} models, seed {seed}")
         print(*(f"{number:12,}  {what}" for what, number in sorted(tally.items())), sep="\n")
-    assert tally["models"] and not failed, failed
+    assert tally["models"]
