@@ -18,7 +18,6 @@ import numpy as np
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.support.stop_reason import Stopped, StopReason
-from ..explicit.local_checks import NEEDLESS_DELAY
 from ..explicit.local_steps import WAITS_NEEDLESSLY
 from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import StateSpace
@@ -28,9 +27,9 @@ from .channel_order import offer_in_order
 from .tables import Span, iter_pair_batches, new_pair_buffer
 from .transmission_faults import count_unknown_parcels, drop_excess_faults, take_crashes, take_receipts
 from .transmission_pairing import index_nodes, index_parcels, index_transmissions, pair_nodes, pair_parcels
-from .transmission_steps import count_sends, intern_knowledge, intern_node, take_internals, take_sends
+from .transmission_steps import intern_knowledge, intern_node, record_needless_delays, take_internals, take_sends
 from .transmission_tables import new_transmission_tables
-from .violations import new_violation_log, record_initial, record_violation
+from .violations import new_violation_log, record_initial
 
 BATCH_SIZE = 1 << 14
 """The number of (node, parcel) pairs in one batch."""
@@ -190,9 +189,7 @@ class TransmissionClosure:
     def _record_needless_delays(self, blocked: Array) -> None:
         """Check NoNeedlessDelay on (node, parcel) pairs whose parcel its queue holds back."""
         answers = self.space.speculative.find_needless_delays(self._to_local_pairs(blocked))
-        for node, parcel in blocked[answers == WAITS_NEEDLESSLY].tolist():
-            cost = count_sends(self.net, int(self.net.nodes.knowledge[node]), parcel)
-            record_violation(self.violations, NEEDLESS_DELAY, cost, node, parcel, -1)
+        record_needless_delays(self.net, self.violations, blocked[answers == WAITS_NEEDLESSLY])
 
     def _reserve(self, steps: int) -> None:
         """Reserve capacity for the results of `steps` steps with all their alternatives."""

@@ -293,6 +293,15 @@ def take_sends(net: TransmissionTables, space: SpaceTables, violations: Violatio
 
 
 @kernel
+def record_needless_delays(net: TransmissionTables, violations: ViolationLog, pairs: Int32s) -> None:
+    """Record a violation of NoNeedlessDelay for each (node, parcel) pair."""
+    for pair in pairs:
+        node, parcel = pair[0], pair[1]
+        cost = count_sends(net, net.nodes.knowledge[node], parcel)
+        record_violation(violations, NEEDLESS_DELAY, cost, node, parcel, -1)
+
+
+@kernel
 def take_internals(net: TransmissionTables, space: SpaceTables, violations: ViolationLog, wanted: Int32s) -> None:
     """Take the internal steps of the nodes `wanted`, and record messages that they hold back needlessly."""
     for node in wanted:
