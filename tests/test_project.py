@@ -54,7 +54,7 @@ def test_a_possessively_repeated_group_is_atomic():
         for node in ast.walk(ast.parse(text)) if isinstance(node, ast.Constant) and isinstance(node.value, str)
         for opening in possessively_repeated_groups(node.value)
     }  # fmt: skip
-    assert ("source_digest.py", "(?>") in found and [each for each in found if each[1] != "(?>"] == []
+    assert ("clock_parser.py", "(?>") in found and [each for each in found if each[1] != "(?>"] == []
 
 
 def test_a_slow_test_runs_when_it_is_named():

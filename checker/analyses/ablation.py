@@ -196,6 +196,17 @@ class Ablation:
             return AblationResult(step, (PURPOSE_RUNNING,), note=f"{error}{remaining}")
         except PropertyError as error:
             return AblationResult(step, None, note=f"{error}{remaining}", complete=False)
+        return self._find_purposes(step, calls, result, remaining, report)
+
+    def _find_purposes(
+        self,
+        step: LabelledStep,
+        calls: ModelCalls,
+        result: Result,
+        remaining: str,
+        report: Callable[[Progress], None] | None,
+    ) -> AblationResult:
+        """Tell from the search without a step what it is needed for. `remaining` is appended to each note."""
         if result.complete and not result.transitions:
             note = f"no message is ever sent{remaining}"
             return AblationResult(step, (PURPOSE_RUNNING,), note=note, distinct_states=1)

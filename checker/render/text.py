@@ -146,7 +146,7 @@ class _Painter:
             )
 
     def _paint_row(self, index: int, row: Row) -> None:
-        arrows, columns = self.chart.arrows, self.geometry.columns
+        columns = self.geometry.columns
         if row.mark == "restart":
             self.verticals.update({columns[column]: ("┃", FAINT) for column in row.columns})
         for i in self.wait_starts[index]:
@@ -155,16 +155,7 @@ class _Painter:
                     BAR,
                     HIGHLIGHT if self.chart.waits[i].highlighted else WAITING,
                 )
-        if row.number == OMITTED:
-            for i in self.sent[index]:
-                self._occupy_lane(i)
-            grid = [[("⋮", FAINT) if x in self.verticals else (" ", "") for x in range(self.geometry.width)]]
-            for i in self.ended[index]:
-                self.verticals.pop(self.geometry.arrows.get(i, -1), None)
-        else:
-            grid = [self._arrival(i) for i in self.ended[index] if arrows[i].sent != index]
-            grid += self._departures(index)
-        grid = grid or [self._blank()]
+        grid = self._draw_arrows(index, row)
         for column in row.columns:
             grid[0][columns[column]] = (MARKS[row.mark], WRONG if row.mark == "wrong" else "")
             if row.mark == "crash":
@@ -174,6 +165,27 @@ class _Painter:
         note = [(row.note, WRONG)] if row.note else []
         texts = [(row.text, {"wrong": WRONG, "minor": FAINT}.get(row.mark, ""))]
         self._emit(grid, row.number or "", texts + note if row.mark == "wrong" else texts)
+        self._paint_waiting(index, row)
+        if note and row.mark != "wrong":
+            self._emit([self._blank()], "", note)
+
+    def _draw_arrows(self, index: int, row: Row) -> list[list[Cell]]:
+        """Return the lines of a row, at least one, with the arrows that end or begin in it."""
+        arrows = self.chart.arrows
+        if row.number == OMITTED:
+            for i in self.sent[index]:
+                self._occupy_lane(i)
+            grid = [[("⋮", FAINT) if x in self.verticals else (" ", "") for x in range(self.geometry.width)]]
+            for i in self.ended[index]:
+                self.verticals.pop(self.geometry.arrows.get(i, -1), None)
+        else:
+            grid = [self._arrival(i) for i in self.ended[index] if arrows[i].sent != index]
+            grid += self._departures(index)
+        return grid or [self._blank()]
+
+    def _paint_waiting(self, index: int, row: Row) -> None:
+        """Turn the lanes of the messages that begin to wait in this row into bars, and those of released ones back."""
+        arrows = self.chart.arrows
         for i in self.arrived[index]:
             if i in self.geometry.arrows and arrows[i].ended != index:
                 self.verticals[self.geometry.arrows[i]] = (BAR, _style(arrows[i]) or WAITING)
@@ -183,8 +195,6 @@ class _Painter:
         for i in self.released[index]:
             if arrows[i].ended != index:
                 self._occupy_lane(i)
-        if note and row.mark != "wrong":
-            self._emit([self._blank()], "", note)
 
     def _departures(self, index: int) -> list[list[Cell]]:
         """Return a line for each send of a row. The copies of a multicast share one."""

@@ -5,6 +5,7 @@ import dataclasses
 import inspect
 import io
 import json
+import math
 import os
 import pickle
 import random
@@ -18,29 +19,39 @@ def pack(value, exact):
     """Turn a value into JSON data. If `exact`, `unpack` restores its tuples, sets, keys and objects."""
     if not exact and isinstance(value, float) and value.is_integer():
         return int(value)
-    if value is None or isinstance(value, (str, int)) or (isinstance(value, float) and value - value == 0):
+    if value is None or isinstance(value, (str, int)) or (isinstance(value, float) and math.isfinite(value)):
         return value
     if isinstance(value, (bytes, bytearray, memoryview)):
         return {"$bytes": base64.b64encode(value).decode()}
-    if type(value) is list or (not exact and isinstance(value, (list, tuple, Iterator))):
-        return [pack(item, exact) for item in value]
-    if isinstance(value, Mapping) and not exact:
-        if isinstance(value, OrderedDict):  # its order is part of its value
-            return pack(list(value.items()), exact)
-        fields = {key if isinstance(key, str) else repr(key): pack(item, exact) for key, item in value.items()}
+    return pack_exactly(value) if exact else pack_view(value)
+
+
+def pack_view(value):
+    """Pack a container or object of a view, so that views which mean the same give the same JSON."""
+    if isinstance(value, (list, tuple, Iterator)):
+        return [pack(item, False) for item in value]
+    if isinstance(value, OrderedDict):  # its order is part of its value
+        return pack_view(list(value.items()))
+    if isinstance(value, Mapping):
+        fields = {key if isinstance(key, str) else repr(key): pack(item, False) for key, item in value.items()}
         is_complete = len(fields) == len(value)  # not with both of the keys 1 and "1"
-        return fields if is_complete else sorted(pack(list(value.items()), exact), key=json.dumps)
-    if type(value) is dict and all(type(key) is str and key[:1] != "$" for key in value):
-        return {key: pack(item, exact) for key, item in value.items()}
-    if isinstance(value, Set) and not exact:
-        return sorted((pack(item, exact) for item in value), key=json.dumps)
-    if not exact:
-        if dataclasses.is_dataclass(value) or type(value).__repr__ is object.__repr__:
-            return pack(get_fields(value), exact)
-        return repr(value)
+        return fields if is_complete else sorted(pack_view(list(value.items())), key=json.dumps)
+    if isinstance(value, Set):
+        return sorted((pack(item, False) for item in value), key=json.dumps)
+    if dataclasses.is_dataclass(value) or type(value).__repr__ is object.__repr__:
+        return pack_view(get_fields(value))
+    return repr(value)
+
+
+def pack_exactly(value):
+    """Pack a container or object for `unpack`. A key that starts with $ names a type that JSON lacks."""
+    if type(value) is list:
+        return [pack(item, True) for item in value]
+    if type(value) is dict and all(type(key) is str and not key.startswith("$") for key in value):
+        return {key: pack(item, True) for key, item in value.items()}
     kind = type(value).__name__
     if type(value) in (tuple, set, frozenset, dict):
-        items = [pack(item, exact) for item in (value.items() if kind == "dict" else value)]
+        items = [pack(item, True) for item in (value.items() if kind == "dict" else value)]
         return {"$" + kind: sorted(items, key=json.dumps) if "set" in kind else items}
     Pickler(data := io.BytesIO()).dump(value)
     return {"$pickle": base64.b64encode(data.getvalue()).decode()}
