@@ -60,7 +60,7 @@ def install_and_use(folder, pins=()):
         assert "484" in output(python, "-m", "precede", *query, cwd=folder).split()
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="the lowest versions have wheels for the lowest Python only")
 def test_the_lowest_versions_work(tmp_path):
     venv.create(tmp_path / "environment", with_pip=True)
@@ -74,7 +74,7 @@ def test_the_lowest_versions_work(tmp_path):
     install_and_use(tmp_path, floors)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba, which installs the newest Python")
 def test_the_newest_versions_work_on_the_newest_python(tmp_path):
     channel = ("--override-channels", "--channel", "conda-forge")

@@ -60,7 +60,7 @@ QUICK = [
     if not all(command.long for command in parse_commands(block))
 ]  # fmt: skip
 LONG = [
-    pytest.param(page, place, True, id=f"{page}: {first_command(block)}, long", marks=pytest.mark.sweep)
+    pytest.param(page, place, True, id=f"{page}: {first_command(block)}, long", marks=pytest.mark.external)
     for page, blocks in CONSOLE.items() for place, block in enumerate(blocks)
     if any(command.long for command in parse_commands(block))
 ]  # fmt: skip

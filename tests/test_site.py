@@ -15,7 +15,7 @@ SECTIONS = [
 PAGE = '<input id="mkdocs-search-query"><div id="mkdocs-search-results"></div><script src="site.js"></script>'
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_the_search_finds_sections_with_all_words_and_takes_signs_literally(browser, tmp_path):
     shutil.copy(Path(__file__).parents[1] / "docs/site.js", tmp_path)
     (tmp_path / "search").mkdir()

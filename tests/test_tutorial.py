@@ -36,7 +36,7 @@ def test_every_block_is_a_file_or_commands_with_their_output() -> None:
 
 @pytest.mark.parametrize(
     "place",
-    [pytest.param(x, marks=[pytest.mark.sweep] * ("# long" in BLOCKS[x][1])) for x in CONSOLE],
+    [pytest.param(x, marks=[pytest.mark.slow] * ("# long" in BLOCKS[x][1])) for x in CONSOLE],
     ids=lambda place: BLOCKS[place][1].splitlines()[0].removeprefix("$ precede "),
 )
 def test_the_commands_do_what_the_tutorial_says(place, tmp_path, monkeypatch, capsys) -> None:

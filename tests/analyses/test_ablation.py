@@ -247,7 +247,7 @@ def test_removing_several_steps_can_be_incomplete_under_a_limit() -> None:
     assert exit_code(ablation.run_baseline(), joint_removals) == 3
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_jang_does_not_need_step_r8_but_needs_r5_to_r7() -> None:
     found = run_ablation("jang")
     assert found["R8"].needed_for == () and found["R8"].complete

@@ -48,13 +48,13 @@ def verdicts(table, model):
     return {switch: cell.format() for switch, cell in table.get_row(model).items()}
 
 
-@pytest.mark.sweep("rst", "ks", "gk", "null", "differential-clocks", "mattern-fuenfrocken", "psync-requests")
+@pytest.mark.slow("rst", "ks", "gk", "null", "differential-clocks", "mattern-fuenfrocken", "psync-requests")
 @pytest.mark.parametrize("model", RECOMPUTED)
 def test_recomputing_a_row_gives_the_stored_cells(stored, model):
     assert list(compute_cells(model)) == list(stored.get_row(model).values())
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [name for name in CATALOG if name not in RECOMPUTED])
 def test_recomputing_the_remaining_rows_gives_the_stored_cells(stored, model):
     assert list(compute_cells(model)) == list(stored.get_row(model).values())

@@ -50,7 +50,7 @@ def test_tools_take_turns_and_a_failed_baseline_does_not_end_the_suite(monkeypat
     assert rows == [("precede", "holds", 1), ("the built-in ks", "holds", 0.75), ("baseline", "failed", None)]
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.skipif(spin.find_missing_program() is not None, reason="no SPIN here")
 def test_a_small_case_runs_every_tool_on_the_same_question(monkeypatch, capsys):
     monkeypatch.setitem(CASES, "ks", Case("my_ks.py:KS --sends 2", peers=("ks", Bounds(3, 2))))

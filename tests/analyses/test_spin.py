@@ -41,7 +41,7 @@ def test_the_benchmark_measures_spin_on_the_same_states(capsys, tmp_path):
 
 
 @needs_spin
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("model", spin.MODELS)
 @pytest.mark.parametrize(
     "bounds", [Bounds(2, 1), Bounds(2, 8), Bounds(4, 4, dests="unicast"), Bounds(4, 2), Bounds(3, 4, dests="broadcast")]
@@ -52,7 +52,7 @@ def test_spin_counts_as_precede_does(model, bounds):
 
 
 @needs_spin
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("condition", ["DELIV(j, k) + 1 >=", "DELIV(j, k) >"], ids=["too early", "too late"])
 def test_spin_detects_a_mutated_delivery_condition(condition, tmp_path, monkeypatch):
     broken = shutil.copytree(spin.PROMELA_FOLDER, tmp_path / "promela") / "rst.pml"
@@ -63,7 +63,7 @@ def test_spin_detects_a_mutated_delivery_condition(condition, tmp_path, monkeypa
 
 
 @needs_spin
-@pytest.mark.sweep
+@pytest.mark.external
 def test_times_for_different_states_are_not_compared():
     with pytest.raises(EnvironmentProblem, match="SPIN found 484 states"):
         spin.measure_spin(measure_with_precede("rst", Bounds(3, 1)), Bounds(3, 2))

@@ -104,7 +104,7 @@ STARVATION_ROUNDS = {
 """The longest silence in rounds if the others send nothing more (None: endless). It is 0 for all other models."""
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CATALOG)
 def test_only_the_listed_models_keep_a_process_from_sending(name):
     found = check(name, silence=0, sends=1 if name in ("serialised-multicast", "birman-joseph-stable") else 2)

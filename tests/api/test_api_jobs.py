@@ -176,7 +176,7 @@ def test_a_specification_is_generated_from_a_class(tmp_path):
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 def test_two_threads_cross_check_with_different_specifications():
     with ThreadPoolExecutor() as pool:
         generated = pool.submit(tlc, Eager, sends=2, property="CausalOrder")

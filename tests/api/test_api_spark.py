@@ -41,7 +41,7 @@ def test_a_command_uses_the_running_session(spark, capsys):
         query(RELEASED, COUNT, spark=spark, master="local")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_an_exploration_runs_on_the_session(spark, tmp_path, monkeypatch):
     jobs, attach = [], JobTag.attach
     monkeypatch.setattr(JobTag, "attach", lambda tag: jobs.append(tag.context) or attach(tag))
@@ -49,7 +49,7 @@ def test_an_exploration_runs_on_the_session(spark, tmp_path, monkeypatch):
     assert set(jobs) == {spark.sparkContext}
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_two_threads_share_the_session(spark, tmp_path):
     explore("rst", sends=1, out=tmp_path / "small")
     before = snapshot(spark)
@@ -61,7 +61,7 @@ def test_two_threads_share_the_session(spark, tmp_path):
     assert snapshot(spark) == before
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_cancelling_spares_the_jobs_of_others(spark, tmp_path):
     context, tag, started, released = spark.sparkContext, JobTag(spark.sparkContext), tmp_path / "a", tmp_path / "b"
 

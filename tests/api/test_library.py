@@ -89,7 +89,7 @@ def summarise(result):
         (check, {"symmetry": True}),
         (check, {"sizes": True}),
         (check, {"silence": 1}),
-        pytest.param(prove, {"seeds": 1, "time_limit": 1000}, marks=pytest.mark.sweep),
+        pytest.param(prove, {"seeds": 1, "time_limit": 1000}, marks=pytest.mark.slow),
     ],
     ids=lambda value: getattr(value, "__name__", str(value)),
 )

@@ -146,7 +146,7 @@ def test_our_own_traces_are_logs(capsys, tmp_path):
 
 @pytest.mark.parametrize(
     "model",
-    ["null", pytest.param("rst", marks=pytest.mark.sweep), pytest.param("ks-lookahead", marks=pytest.mark.sweep)],
+    ["null", pytest.param("rst", marks=pytest.mark.fuzz), pytest.param("ks-lookahead", marks=pytest.mark.fuzz)],
 )
 def test_the_audit_of_a_random_trace_agrees_with_the_checkers_causal_pasts(capsys, tmp_path, model):
     verdicts = set()

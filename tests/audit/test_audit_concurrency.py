@@ -57,7 +57,7 @@ def test_handlers_with_equal_times_are_not_reversed(tmp_path):
     assert precede.audit(write_log(tmp_path, log), key="key").exit_code == 3
 
 
-@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 150), marks=pytest.mark.sweep)], ids=len)
+@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 150), marks=pytest.mark.fuzz)], ids=len)
 def test_random_requests_agree_with_a_comparison_of_all_pairs(tmp_path, seeds):
     for seed in seeds:
         rng, spans, sends = random.Random(seed), [], []

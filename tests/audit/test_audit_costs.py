@@ -14,7 +14,7 @@ from precede.checker.audit.execution_analysis import analyse_execution
 from tests.common.oracles.audit_reference import Reference, random_run, to_event_table
 
 
-@pytest.mark.parametrize("lost", [pytest.param(0, marks=pytest.mark.sweep), 0.2])
+@pytest.mark.parametrize("lost", [pytest.param(0, marks=pytest.mark.slow), 0.2])
 def test_the_compiled_algorithms_carry_what_the_models_carry(lost):
     for seed in range(12):
         analysis = analyse_execution(

@@ -205,7 +205,7 @@ def test_a_stored_holds_without_evidence_is_audited_again(tmp_path, text, option
         assert (found["exit_code"], found["taken_from_out"], found["executions_total"]) == (code, taken, 1)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_spark_gives_the_same_answers():
     with spark_session("test", "local[1]", 2**30, {}) as spark:
         for name, key in (("reversed.csv", "message_id"), ("key-differs.csv", "customer")):

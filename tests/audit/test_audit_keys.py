@@ -36,7 +36,7 @@ def assert_agrees(document, records, rules, label):
 
 
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])
-@pytest.mark.parametrize("seeds", [range(24), pytest.param(range(24, 400), marks=pytest.mark.sweep)], ids=len)
+@pytest.mark.parametrize("seeds", [range(24), pytest.param(range(24, 400), marks=pytest.mark.slow)], ids=len)
 def test_keys_attempts_races_and_skew_agree_with_the_oracle(tmp_path, write, seeds):
     codes = set()
     for seed in seeds:
@@ -55,7 +55,7 @@ def follow_keys(text, window=1000, size=2000, **rules):
 
 
 @pytest.mark.parametrize("write", [to_ndjson, to_otlp])
-@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.sweep)], ids=len)
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)], ids=len)
 def test_following_names_the_keys_of_the_oracle(write, seeds):
     for seed in seeds:
         records, rules = random_keyed_run(seed), choose_rules(seed)
@@ -65,7 +65,7 @@ def test_following_names_the_keys_of_the_oracle(write, seeds):
         assert (code, named) == (expected_exit_code(keys, pairs), keys["early"] | keys["race"]), (seed, lines)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_spark_agrees_with_the_oracle(tmp_path):
     runs, rules = [random_keyed_run(seed) for seed in range(40)], {"skew": 4.5}
     records = [record | {"run": f"{seed:02}"} for seed, run in enumerate(runs) for record in run]

@@ -42,7 +42,7 @@ def run_audit(logs, out=None, **more):
     return found, [json.dumps(document, sort_keys=True) for document in found.documents]
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_two_workers_give_the_same_result_as_one_process(logs, tmp_path, monkeypatch):
     local_result, documents = run_audit(logs)
     assert local_result.engine == "one process" and local_result.exit_code == 12
@@ -63,7 +63,7 @@ def test_two_workers_give_the_same_result_as_one_process(logs, tmp_path, monkeyp
     assert [(p["code"], p["line"]) for p in problems] == [("never-sent", 1003)]
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_an_interrupted_audit_resumes(logs, tmp_path, monkeypatch):
     monkeypatch.setattr(runner, "MAX_BATCH_EXECUTIONS", 2)
     _, documents = run_audit(logs)
@@ -93,7 +93,7 @@ def test_an_audit_resumes_only_with_the_same_logs_and_settings(logs, tmp_path, c
     assert capsys.readouterr().err.count("holds an audit of other logs or settings") == 2
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
     out = tmp_path / "out"
     code = (
@@ -113,7 +113,7 @@ def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
     assert documents == run_audit(logs)[1]
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("moment", [".reading-*/_temporary/*", "parts/part-000001.parquet"], ids=["reads", "audits"])
 def test_a_killed_audit_on_spark_leaves_complete_parts_and_resumes(logs, tmp_path, moment):
     """Send SIGKILL to the driver and its Java process, once Spark has begun to read or has audited two batches."""
@@ -142,7 +142,7 @@ def test_a_corrupt_part_file_is_refused(logs, tmp_path):
         run_audit(logs[2:], out)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_spark_gets_every_log_that_the_driver_reads(tmp_path):
     for name, order in (("a.csv", "12"), ("b.csv", "21")):
         deliveries = "".join(f"q,deliver,m{number}\n" for number in order)

@@ -30,7 +30,7 @@ def random_events(seed):
     return random_run(seed, processes=2 + seed % 4, messages=3 + seed % 6, self_addressed=seed % 5 == 0)
 
 
-@pytest.mark.sweep("1", "2", "3")
+@pytest.mark.slow("1", "2", "3")
 @pytest.mark.parametrize("part", range(4))
 def test_early_deliveries_classes_and_smallest_pairs_match_the_reference(part):
     seen = set()
@@ -82,7 +82,7 @@ def test_a_crown_of_three_is_found_where_no_crown_of_two_exists():
     assert len(found.crown.messages) == 3 and found.crown.exact
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_sorting_the_log_by_process_changes_nothing():
     for seed in SEEDS:
         events = random_events(seed)

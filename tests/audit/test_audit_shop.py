@@ -11,7 +11,7 @@ import precede
 SHOP = Path(__file__).parents[2] / "docs" / "guides" / "shop.py"
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed")
 @pytest.mark.parametrize("setup", ["healthy", "sharded", "competing", "redelivery", "pool"])
 def test_the_audit_names_every_order_that_the_shop_applied_out_of_sequence(tmp_path, setup):

@@ -40,7 +40,7 @@ def audit(*paths, **options):
     return build_json_report(runner.run_audit(runner.AuditRequest(paths, ReadOptions(), **options), lambda text: None))
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_spark_gives_the_local_result_for_any_file_name_and_nanosecond_times(spark, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("_k=v").mkdir()

@@ -171,7 +171,7 @@ def test_zipkin_spans_may_share_an_id_and_have_their_handler_as_a_child(tmp_path
     assert (found["early_deliveries"], found["not_compared"]) == (0, {"batches": 1})
 
 
-@pytest.mark.parametrize("rounds", [1, pytest.param(25, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("rounds", [1, pytest.param(25, marks=pytest.mark.slow)])
 def test_spans_with_any_values_never_crash_the_audit(capsys, tmp_path, rounds):
     rng, junk = random.Random(0), [None, "", [], {}, -1, 1e400, 10**30, "\ud800", True, [[]], "a", 4, 5, {"a": []}]
 

@@ -83,7 +83,7 @@ def test_the_help_of_check_lists_every_option_in_one_group(capsys):
     ]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_claims_and_readings_are_decided_together(capsys):
     claims, readings, both = (
         run_and_capture(f"claims --list {flag}", capsys)[1] for flag in ("", "--readings", "--all")

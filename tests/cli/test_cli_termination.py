@@ -172,7 +172,7 @@ main()
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["signal", "time limit"])
 def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_path, way):
     marker_file = tmp_path / "there"

@@ -35,7 +35,7 @@ def test_tlc_agrees_on_a_broken_reading_and_its_counterexample_replays(capsys, t
     assert run(["trace", "replay", trace]) == 0
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @needs_java
 def test_random_walks_are_evidence_and_a_violation_is_executed_by_the_python_model(capsys, tmp_path):
     trace = str(tmp_path / "tlc.json")
@@ -57,7 +57,7 @@ def test_random_walks_are_evidence_and_a_violation_is_executed_by_the_python_mod
     assert run(["trace", "replay", trace]) == 0
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @needs_java
 def test_with_symmetry_state_sets_are_compared_up_to_renaming(capsys):
     assert run(["tlc", "rst", "--sends", "2", "--symmetry", "--states", "--coverage"]) == 0
@@ -67,7 +67,7 @@ def test_with_symmetry_state_sets_are_compared_up_to_renaming(capsys):
     assert "actions of RST.tla, counted by TLC" in out
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @needs_java
 def test_temporal_formulas_are_checked_with_their_related_properties(capsys, tmp_path):
     trace = str(tmp_path / "tlc.json")
@@ -116,7 +116,7 @@ def test_without_java_the_demo_does_the_rest_and_says_so(capsys, tmp_path, witho
     assert {path.name for path in tmp_path.iterdir()} == {"precede-demo.json", "precede-demo.svg", "precede-demo.html"}
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @needs_java
 def test_the_benchmark_prints_and_writes_what_it_measured(capsys):
     assert run(["bench", "rst", "--sends", "1", "--workers", "1", "--against", "tlc", "--json", "-"]) == 0

@@ -60,7 +60,7 @@ def test_a_violated_log_has_a_diagram_and_fits_80_columns(capsys, monkeypatch, t
     assert max(map(len, text.splitlines())) <= 80
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_refuted_proof_has_a_diagram(capsys):
     assert "too early: before 1.1" in printed("prove rst --reading RST-1b", capsys).split("\n\n")[2]
 
@@ -104,13 +104,13 @@ def test_changes_in_nested_states_are_named(capsys):
     assert "ks.SR[1]: 0 -> 1" in text and "buffer: + (packet=(sender=3, to=2, message=3.2," in text
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_every_stored_counterexample_fits_80_columns(capsys):
     for file in FOLDER.glob("*.json"):
         assert max(map(len, printed(f"trace show {file}", capsys, 0).splitlines())) <= 80, file.name
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_pytest_shows_the_diagram_of_a_failed_assertion(tmp_path):
     (tmp_path / "test_mine.py").write_text(
         "from precede import check\n"

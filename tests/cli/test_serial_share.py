@@ -6,7 +6,7 @@ from precede.checker.cli.serial_share import measure_serial_share
 from precede.checker.support.errors import UsageError
 from precede.checker.support.portable import cpu_count
 
-pytestmark = [pytest.mark.sweep, pytest.mark.skipif(cpu_count() < 2, reason="workers need a second core")]
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(cpu_count() < 2, reason="workers need a second core")]
 
 
 def test_a_second_run_finds_all_its_replies_and_the_verdicts_of_one_worker():

@@ -105,7 +105,7 @@ def summarise(result: Any) -> Any:
     return {name: document[name] for name in ("verdict", "distinct_states", "transitions", "properties")}
 
 
-@pytest.mark.parametrize("seeds", [range(9, 13), pytest.param(range(100), marks=pytest.mark.sweep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(9, 13), pytest.param(range(100), marks=pytest.mark.fuzz)], ids=str)
 def test_both_modes_agree_on_random_models(seeds: range, single_calls: Counter[str], tmp_path: Path) -> None:
     (file := tmp_path / "analysable.py").write_text(Path(random_models.__file__).read_text() + ANALYSABLE_DRAW)
 
@@ -136,7 +136,7 @@ def list_case_models() -> list[Any]:
         for model, base in re.findall(r"^class (\w+)\((\w+)\)", (CASES / f"{name}.py").read_text(), re.MULTILINE):
             if base in models:
                 models.add(model)
-                marks = () if name == "equal_values" else pytest.mark.sweep
+                marks = () if name == "equal_values" else pytest.mark.slow
                 cases.append(pytest.param(f"{name}.py:{model}", marks=marks))
     return cases
 
@@ -154,7 +154,7 @@ LATE_MISTAKES = {
 """For each mistake: the code before the model, the body of its step, and the state in which it first shows."""
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LATE_MISTAKES)
 def test_both_modes_report_a_late_mistake_alike(name: str, single_calls: Counter[str], tmp_path: Path) -> None:
     before, body, state = LATE_MISTAKES[name]
@@ -207,7 +207,7 @@ def report_mode(setup: bytes = b"") -> Any:
     return lambda request: str(ModelCalls(load_model("rst"), Bounds()).repeats_all_calls).encode()
 
 
-@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.slow)])
 def test_the_switch_reaches_workers(start: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(FULL_CHECKS_VARIABLE, "1")
     monkeypatch.syspath_prepend(Path(__file__).parents[2])

@@ -302,7 +302,7 @@ def test_other_commands_take_a_mutating_model(command: str, says: str, capsys: p
     assert re.search(says, capsys.readouterr().out)
 
 
-@pytest.mark.parametrize("name", ["Forgetful", pytest.param("Hasty", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("name", ["Forgetful", pytest.param("Hasty", marks=pytest.mark.slow)])
 def test_a_counterexample_replays_and_becomes_a_page(name: str, tmp_path: Path) -> None:
     model, trace = f"{MODELS}:{name}", str(tmp_path / "run.json")
     assert run(["check", model, "--sends", "2", "--property", "CausalOrder", "--trace", trace]) == 12

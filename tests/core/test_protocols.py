@@ -116,7 +116,7 @@ def test_a_list_in_the_place_of_a_message_gets_advice():
         check(Listing, sends=1)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_an_exploration_that_needs_batches_resumes(tmp_path):
     options = {"processes": 2, "sends": 3, "channel": "fifo"}
     assert explore(Batches, out=tmp_path / "out", max_states=15, **options).verdict == "incomplete"

@@ -309,7 +309,7 @@ def test_a_cache_of_immutable_results_needs_no_repetitions(tmp_path: Path) -> No
     assert count_repetitions(calls, LATE) == 0
 
 
-@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.slow)])
 def test_workers_make_single_calls_and_find_a_late_use_of_order(start: str, tmp_path: Path, monkeypatch) -> None:
     (file := tmp_path / "heard.py").write_text(HEARD)
     monkeypatch.setattr(model_calls, "FULLY_CHECKED_CALLS", 5)
@@ -374,7 +374,7 @@ def test_no_call_of_a_copy_of_ks_needs_a_repetition(tmp_path: Path, monkeypatch:
     assert 0 < len(tested) < 20
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CATALOG)
 def test_a_copy_has_the_results_of_the_built_in_model(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(model_calls, "FULLY_CHECKED_CALLS", 3)
@@ -408,7 +408,7 @@ def random_loop(rng: random.Random) -> str:
     return f"y = 0\nn = 0\nf = 0\nr = {{2}}\nd = {{}}\n{helper}\nfor x in S:\n{block(2)}\nreturn {result}"
 
 
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 800), marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 800), marks=pytest.mark.fuzz)])
 def test_a_random_loop_that_is_called_once_gives_one_result_in_all_orders(seeds: range, tmp_path: Path) -> None:
     accepted = 0
     for seed in seeds:

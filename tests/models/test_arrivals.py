@@ -30,7 +30,7 @@ from tests.common.oracles.reference_explorer import explored
 from tests.common.support.claim_evaluation import false_claims
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "{'sends': 2}-KS",
     "{'sends': 2}-Jang",
     "{'sends': 2}-SES",
@@ -41,7 +41,7 @@ from tests.common.support.claim_evaluation import false_claims
 )
 @pytest.mark.parametrize(
     "inner",
-    [KS(), Jang(), pytest.param(RST(), marks=pytest.mark.sweep), SES(), Oracle()],
+    [KS(), Jang(), pytest.param(RST(), marks=pytest.mark.slow), SES(), Oracle()],
     ids=lambda inner: type(inner).__name__,
 )
 @pytest.mark.parametrize("bounds", [{"sends": 2}, {"sends": 2, "channel": "fifo-arrival"}], ids=str)
@@ -54,7 +54,7 @@ def test_no_algorithm_orders_by_arrivals(inner: Model, bounds: dict[str, Any]) -
     assert false_claims(model, found, "C-X-1a") == {"C-X-1a": 5}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_blocking_while_a_packet_waits_does_not_order_by_arrivals() -> None:
     """Under X-6c a process may not send while its oldest packet is blocked. It can still send before it delivers a
     packet that is not blocked."""
@@ -63,7 +63,7 @@ def test_blocking_while_a_packet_waits_does_not_order_by_arrivals() -> None:
     assert false_claims(model, found, "C-X-1a") == {"C-X-1a": 5}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_recording_arrivals_does_not_change_the_models_states() -> None:
     plain, recorded = (explored(model, processes=3, sends=2) for model in (buffered(KS()), Arrivals(KS())))
     assert {state_and_buffer(local.state) for state in plain.states for local in state.locals} == {

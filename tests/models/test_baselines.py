@@ -110,7 +110,7 @@ VERDICTS: list[tuple[str, tuple[int, int] | None, Shortest]] = [
 """Rows of (spec, numbers of states and transitions, violations). None stands for `CAUSAL_ORDER_COUNTS`."""
 
 
-@pytest.mark.sweep("prs PRS-2b")
+@pytest.mark.slow("prs PRS-2b")
 @pytest.mark.parametrize(("spec", "own_counts", "shortest"), VERDICTS, ids=[spec for spec, _, _ in VERDICTS])
 def test_each_reading_has_the_expected_counts_and_violations(
     spec: str, own_counts: tuple[int, int] | None, shortest: Shortest
@@ -136,7 +136,7 @@ SLOW += [(spec, "forbidden") for spec in ("bss", "bss BSS-5c", "kimkim KK-1b", "
 SLOW += [(spec, "at-send") for spec in ("bss", "oracle", "prs PRS-1d", "bss BSS-1b", "kimkim")]
 
 
-@pytest.mark.sweep("kimkim-forbidden")
+@pytest.mark.slow("kimkim-forbidden")
 @pytest.mark.parametrize(("spec", "self_addressed"), sweep_except(CROSS_CHECK_CASES, lambda case: case not in SLOW))
 def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed: str) -> None:
     name, *readings = spec.split()
@@ -156,18 +156,18 @@ def test_the_engine_agrees_with_the_reference_explorer(spec: str, self_addressed
     "bound",
     [
         {"processes": 2, "sends": 4, "dests": "multicast"},
-        pytest.param({"processes": 4, "sends": 2, "dests": "multicast"}, marks=pytest.mark.sweep),
-        pytest.param({"processes": 3, "sends": 4, "dests": "unicast", "channel": "fifo"}, marks=pytest.mark.sweep),
+        pytest.param({"processes": 4, "sends": 2, "dests": "multicast"}, marks=pytest.mark.slow),
+        pytest.param({"processes": 3, "sends": 4, "dests": "unicast", "channel": "fifo"}, marks=pytest.mark.slow),
         pytest.param(
-            {"processes": 3, "sends": 3, "dests": "multicast", "channel": "fifo-delivery"}, marks=pytest.mark.sweep
+            {"processes": 3, "sends": 3, "dests": "multicast", "channel": "fifo-delivery"}, marks=pytest.mark.slow
         ),
         pytest.param(
-            {"processes": 2, "sends": 3, "dests": "multicast", "self_addressed": "at-send"}, marks=pytest.mark.sweep
+            {"processes": 2, "sends": 3, "dests": "multicast", "self_addressed": "at-send"}, marks=pytest.mark.slow
         ),
-        pytest.param({"processes": 3, "sends": 4, "dests": "broadcast"}, marks=pytest.mark.sweep),
-        pytest.param({"processes": 4, "sends": 3, "dests": "broadcast"}, marks=pytest.mark.sweep),
+        pytest.param({"processes": 3, "sends": 4, "dests": "broadcast"}, marks=pytest.mark.slow),
+        pytest.param({"processes": 4, "sends": 3, "dests": "broadcast"}, marks=pytest.mark.slow),
         pytest.param(
-            {"processes": 3, "sends": 3, "dests": "broadcast", "self_addressed": "at-send"}, marks=pytest.mark.sweep
+            {"processes": 3, "sends": 3, "dests": "broadcast", "self_addressed": "at-send"}, marks=pytest.mark.slow
         ),
     ],
     ids=str,

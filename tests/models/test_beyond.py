@@ -110,7 +110,7 @@ HYPOTHESIS_SETTINGS = settings(
 )
 
 
-@pytest.mark.sweep(
+@pytest.mark.fuzz(
     "sa",
     "cykas",
     "isolated-buffers",

@@ -127,17 +127,17 @@ def test_facts_and_control_sizes_match_the_buffered_messages() -> None:
 CHECKED_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Integrity")
 
 
-@pytest.mark.sweep("c-unordered-counts4-shortest4")
+@pytest.mark.slow("c-unordered-counts4-shortest4")
 @pytest.mark.parametrize(
     ("letter", "channel", "counts", "shortest"),
     [
-        pytest.param("a", "unordered", (1_313, 2_382), {}, marks=pytest.mark.sweep),
+        pytest.param("a", "unordered", (1_313, 2_382), {}, marks=pytest.mark.slow),
         ("a", "fifo", (1_151, 1_986), {}),
         ("b", "unordered", (1_313, 2_382), {"CausalOrder": 5}),
-        pytest.param("b", "fifo", (1_151, 1_986), {"CausalOrder": 5}, marks=pytest.mark.sweep),
+        pytest.param("b", "fifo", (1_151, 1_986), {"CausalOrder": 5}, marks=pytest.mark.slow),
         ("c", "unordered", (1_337, 2_394), {"CausalOrder": 3}),
-        pytest.param("c", "fifo", (1_151, 1_986), {}, marks=pytest.mark.sweep),
-        pytest.param("d", "unordered", (1_337, 2_394), {"CausalOrder": 3}, marks=pytest.mark.sweep),
+        pytest.param("c", "fifo", (1_151, 1_986), {}, marks=pytest.mark.slow),
+        pytest.param("d", "unordered", (1_337, 2_394), {"CausalOrder": 3}, marks=pytest.mark.slow),
         ("d", "fifo", (1_151, 1_986), {"CausalOrder": 5}),
     ],
 )
@@ -153,13 +153,13 @@ def test_only_messages_already_sent_on_a_fifo_channel_may_be_omitted(
 @pytest.mark.parametrize(
     ("letter", "faults", "shortest"),
     [
-        pytest.param("a", {"duplicates": 1}, {}, marks=pytest.mark.sweep),
-        pytest.param("a", {"crashes": 1}, {}, marks=pytest.mark.sweep),
+        pytest.param("a", {"duplicates": 1}, {}, marks=pytest.mark.slow),
+        pytest.param("a", {"crashes": 1}, {}, marks=pytest.mark.slow),
         ("a", {"losses": 1}, {"Delivery": 2}),
-        pytest.param("a", {"losses": 1, "crashes": 1}, {"Delivery": 2}, marks=pytest.mark.sweep),
-        pytest.param("c", {"duplicates": 1}, {}, marks=pytest.mark.sweep),
-        pytest.param("c", {"crashes": 1}, {}, marks=pytest.mark.sweep),
-        pytest.param("c", {"losses": 1}, {"Delivery": 2, "CausalOrder": 4}, marks=pytest.mark.sweep),
+        pytest.param("a", {"losses": 1, "crashes": 1}, {"Delivery": 2}, marks=pytest.mark.slow),
+        pytest.param("c", {"duplicates": 1}, {}, marks=pytest.mark.slow),
+        pytest.param("c", {"crashes": 1}, {}, marks=pytest.mark.slow),
+        pytest.param("c", {"losses": 1}, {"Delivery": 2, "CausalOrder": 4}, marks=pytest.mark.slow),
     ],
 )
 def test_a_loss_breaks_causal_order_only_if_sent_messages_are_omitted(

@@ -130,9 +130,9 @@ def test_a_piggybacked_message_costs_one_unit_and_8_bytes() -> None:
 @pytest.mark.parametrize(
     ("repeats", "bound", "states", "shortest"),
     [
-        pytest.param(0, {"sends": 2}, 2_383, {}, marks=pytest.mark.sweep),
-        pytest.param(0, {"sends": 2, "dests": "unicast", "losses": 1}, 733, {"Delivery": 2}, marks=pytest.mark.sweep),
-        pytest.param(1, {"sends": 2, "dests": "unicast"}, 3_745, {}, marks=pytest.mark.sweep),
+        pytest.param(0, {"sends": 2}, 2_383, {}, marks=pytest.mark.slow),
+        pytest.param(0, {"sends": 2, "dests": "unicast", "losses": 1}, 733, {"Delivery": 2}, marks=pytest.mark.slow),
+        pytest.param(1, {"sends": 2, "dests": "unicast"}, 3_745, {}, marks=pytest.mark.slow),
         (1, {"sends": 2, "processes": 2, "losses": 1}, 838, {}),
         (1, {"sends": 2, "processes": 2, "duplicates": 1}, 1_578, {}),
         (1, {"sends": 1, "processes": 2, "losses": 2}, 33, {"Delivery": 4}),
@@ -160,7 +160,7 @@ def count_disagreements(naive: ReferenceExplorer, found: StateGraph) -> tuple[in
     return len(stuck), lacking
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_all_survivors_get_a_message_that_one_survivor_knows() -> None:
     """Explore one broadcast with a loss and a crash. The survivors always agree only if they may retransmit."""
     bounds = {"sends": 1, "dests": "broadcast", "losses": 1, "crashes": 1}

@@ -97,7 +97,7 @@ def test_control_size_counts_the_members_of_each_attached_group() -> None:
 @pytest.mark.parametrize(
     ("letter", "channel", "counts", "shortest"),
     [
-        pytest.param("a", "fifo", (1_447, 3_030), {}, marks=pytest.mark.sweep),
+        pytest.param("a", "fifo", (1_447, 3_030), {}, marks=pytest.mark.slow),
         ("a", "unordered", (1_807, 3_750), {"CausalOrder": 4, "NoNeedlessDelay": 4}),
         ("b", "fifo", (484, 801), {}),
         ("b", "unordered", (484, 801), {}),
@@ -112,9 +112,9 @@ def test_bss_4a_needs_fifo_channels_and_bss_4b_does_not(
     assert ((len(found.states), found.transitions), found.violated) == (counts, shortest)
 
 
-@pytest.mark.sweep("nested")
+@pytest.mark.slow("nested")
 @pytest.mark.parametrize(
-    "groups", [pytest.param(TRIANGLE, marks=pytest.mark.sweep), (A, B, ALL)], ids=["triangle", "nested"]
+    "groups", [pytest.param(TRIANGLE, marks=pytest.mark.slow), (A, B, ALL)], ids=["triangle", "nested"]
 )
 def test_bss_4a_needs_fifo_only_where_two_processes_share_two_groups(groups: tuple[frozenset[int], ...]) -> None:
     """With three messages, FIFO matters only where two processes have two groups in common."""
@@ -124,7 +124,7 @@ def test_bss_4a_needs_fifo_only_where_two_processes_share_two_groups(groups: tup
     assert broken == ({} if groups == TRIANGLE else {"CausalOrder": 4, "NoNeedlessDelay": 4})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_bss_4b_delivers_exactly_when_causal_order_allows_it() -> None:
     """With three multicasts on unordered channels, the counts equal those of an ideal causal-order algorithm."""
     found = explored(BSSChanged(since="b"), channel="unordered")

@@ -101,14 +101,14 @@ def test_control_is_a_4_byte_counter_for_each_member_of_each_group() -> None:
     assert (MODEL.control_units(copy), MODEL.control_bytes(copy)) == (7, 28)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_deliveries_happen_exactly_when_causal_order_allows() -> None:
     """The counts equal those of an ideal causal-order algorithm for three processes and three multicasts."""
     found = explored(BSSGroups())
     assert (len(found.states), found.transitions, found.violated) == (8_757, 17_634, {})
 
 
-@pytest.mark.sweep("a-counts0-shortest0-fifo", "b-counts1-shortest1-fifo", "b-counts1-shortest1-unordered")
+@pytest.mark.slow("a-counts0-shortest0-fifo", "b-counts1-shortest1-fifo", "b-counts1-shortest1-unordered")
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("letter", "counts", "shortest"),
@@ -130,8 +130,8 @@ def test_causal_order_needs_the_vectors_of_other_groups(
     ("processes", "groups", "shortest"),
     [
         (3, (A, B), {}),
-        pytest.param(3, TRIANGLE, {"CausalOrder": 5}, marks=pytest.mark.sweep),
-        pytest.param(4, (A, B, frozenset({3, 4})), {}, marks=pytest.mark.sweep),
+        pytest.param(3, TRIANGLE, {"CausalOrder": 5}, marks=pytest.mark.slow),
+        pytest.param(4, (A, B, frozenset({3, 4})), {}, marks=pytest.mark.slow),
     ],
     ids=["chain", "cycle", "longer chain"],
 )

@@ -112,20 +112,20 @@ DELAYED_BY_CHOICE = {"NoNeedlessDelay": 4}
 STUCK, STUCK_IN_FIFO = {"NoNeedlessDelay": 4, "Delivery": 4}, {"NoNeedlessDelay": 4, "Delivery": 6}
 
 
-@pytest.mark.sweep("a-b-unordered-1687-violated3")
+@pytest.mark.slow("a-b-unordered-1687-violated3")
 @pytest.mark.parametrize(
     ("choice", "wait", "channel", "states", "violated"),
     [
-        pytest.param("a", "a", "unordered", 1528, {}, marks=pytest.mark.sweep),
-        pytest.param("b", "a", "unordered", 1687, DELAYED_BY_CHOICE, marks=pytest.mark.sweep),
-        pytest.param("c", "a", "unordered", 1615, {}, marks=pytest.mark.sweep),
+        pytest.param("a", "a", "unordered", 1528, {}, marks=pytest.mark.slow),
+        pytest.param("b", "a", "unordered", 1687, DELAYED_BY_CHOICE, marks=pytest.mark.slow),
+        pytest.param("c", "a", "unordered", 1615, {}, marks=pytest.mark.slow),
         ("a", "b", "unordered", 1687, STUCK),
-        pytest.param("a", "c", "unordered", 1687, STUCK, marks=pytest.mark.sweep),
-        pytest.param("a", "a", "fifo", 1447, {}, marks=pytest.mark.sweep),
+        pytest.param("a", "c", "unordered", 1687, STUCK, marks=pytest.mark.slow),
+        pytest.param("a", "a", "fifo", 1447, {}, marks=pytest.mark.slow),
         ("b", "a", "fifo", 1519, DELAYED_BY_CHOICE),
-        pytest.param("c", "a", "fifo", 1447, {}, marks=pytest.mark.sweep),
-        pytest.param("a", "b", "fifo", 1519, STUCK_IN_FIFO, marks=pytest.mark.sweep),
-        pytest.param("a", "c", "fifo", 1519, STUCK_IN_FIFO, marks=pytest.mark.sweep),
+        pytest.param("c", "a", "fifo", 1447, {}, marks=pytest.mark.slow),
+        pytest.param("a", "b", "fifo", 1519, STUCK_IN_FIFO, marks=pytest.mark.slow),
+        pytest.param("a", "c", "fifo", 1519, STUCK_IN_FIFO, marks=pytest.mark.slow),
     ],
 )
 def test_any_choice_is_safe_but_blocking_deadlocks(
@@ -136,7 +136,7 @@ def test_any_choice_is_safe_but_blocking_deadlocks(
     assert (len(found.states), found.violated) == (states, violated)
 
 
-@pytest.mark.sweep("b-violated1-ks", "a-violated0-ks", "c-violated2-rst", "c-violated2-ks", "b-violated1-rst")
+@pytest.mark.slow("b-violated1-ks", "a-violated0-ks", "c-violated2-rst", "c-violated2-ks", "b-violated1-rst")
 @pytest.mark.parametrize("inner", [RST(), KS()], ids=["rst", "ks"])
 @pytest.mark.parametrize(("wait", "violated"), [("a", {}), ("b", STUCK), ("c", STUCK)])
 def test_blocking_deadlocks_rst_and_ks_too(inner: Model, wait: str, violated: dict[str, int]) -> None:
@@ -149,10 +149,10 @@ def test_two_processes_with_fifo_channels_never_block(wait: str) -> None:
     assert (len(found.states), found.violated) == (573, {})
 
 
-@pytest.mark.sweep("b-7")
+@pytest.mark.slow("b-7")
 @pytest.mark.parametrize(
     ("wait", "steps"),
-    [pytest.param("a", None, marks=pytest.mark.sweep), ("b", 7), pytest.param("c", 7, marks=pytest.mark.sweep)],
+    [pytest.param("a", None, marks=pytest.mark.slow), ("b", 7), pytest.param("c", 7, marks=pytest.mark.slow)],
 )
 def test_in_unicast_the_triangle_blocks(wait: str, steps: int | None) -> None:
     """P1 sends to P3, then to P2, and P2 sends to P3. P2's message arrives first and blocks the one that it waits

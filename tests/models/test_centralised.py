@@ -126,13 +126,13 @@ def check_claims(model: Centralised, **bounds: Any) -> tuple[int, Verdict]:
     return len(found.states), {name: length for name, length in found.violated.items() if name in model.claims}
 
 
-@pytest.mark.sweep("c", "a")
+@pytest.mark.slow("c", "a")
 @pytest.mark.parametrize("letter", "ac")
 def test_the_coordinator_orders_all(letter: str) -> None:
     assert check_claims(Centralised(letter), sends=3) == (8189, {})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_claims_hold_with_self_addressed_messages() -> None:
     assert check_claims(Centralised(), sends=2, self_addressed="network") == (3507, {})
     assert check_claims(Centralised("c"), sends=2, self_addressed="network") == (2197, {})
@@ -144,7 +144,7 @@ def test_channels_to_and_from_the_coordinator_have_to_be_fifo(letter: str, verdi
     assert found[1] == ({} if verdict is None else {"CausalOrder": verdict})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_sequence_numbers_in_both_directions_replace_fifo_channels() -> None:
     assert check_claims(Centralised(numbered="d"), sends=3, channel="unordered") == (8189, {})
 
@@ -156,7 +156,7 @@ def test_unordered_requests_alone_violate_causal_order() -> None:
     assert check_claims(Centralised(numbered="d"), sends=2, **to_3)[1] == {}
 
 
-@pytest.mark.sweep("d")
+@pytest.mark.slow("d")
 @pytest.mark.parametrize("letter", "ad")
 def test_bypassing_the_coordinator_violates_causal_order(letter: str) -> None:
     """P2 multicasts through the coordinator, then overtakes that message with a direct one to P3. With unicasts only,

@@ -77,14 +77,14 @@ def test_a_copy_waits_for_the_second_list_and_leaves_its_identifiers() -> None:
     assert both.state.latest == ((0, 3, 4), (3, 0, 2), (2, 0, 0))
 
 
-@pytest.mark.sweep("abb-bounds6-484-violated6-2")
+@pytest.mark.slow("abb-bounds6-484-violated6-2")
 @pytest.mark.parametrize(
     ("readings", "bounds", "states", "violated", "respects"),
     [
-        pytest.param("aba", {"sends": 3}, 8757, {}, 2, marks=pytest.mark.sweep),
+        pytest.param("aba", {"sends": 3}, 8757, {}, 2, marks=pytest.mark.slow),
         ("bba", {"sends": 2}, 484, {}, 2),
         ("aaa", {"sends": 2}, 502, {"CausalOrder": 4}, 1),
-        pytest.param("aaa", {"sends": 3, "dests": "unicast"}, 1145, {}, 2, marks=pytest.mark.sweep),
+        pytest.param("aaa", {"sends": 3, "dests": "unicast"}, 1145, {}, 2, marks=pytest.mark.slow),
         ("abb", {"sends": 3, "dests": "unicast"}, 1499, {"CausalOrder": 3}, 0),
         ("bbb", {"sends": 3, "dests": "unicast"}, 1331, {"CausalOrder": 3}, 0),
         ("abb", {"sends": 2, "channel": "fifo"}, 484, {}, 2),
@@ -99,11 +99,11 @@ def test_each_reading_orders_chains_up_to_the_expected_length(
     assert [length for length in (1, 2) if respects_chains(found, length)] == [1, 2][:respects]
 
 
-@pytest.mark.sweep("once each")
+@pytest.mark.slow("once each")
 @pytest.mark.parametrize(
     ("bounds", "states", "shortest"),
     [
-        pytest.param({"sends": 3, "groups": groups({1, 2, 4}, {2, 3}, {3, 4})}, 4417, 6, marks=pytest.mark.sweep),
+        pytest.param({"sends": 3, "groups": groups({1, 2, 4}, {2, 3}, {3, 4})}, 4417, 6, marks=pytest.mark.slow),
         ({"sends": 3, "sends_per_process": 1, "groups": groups({1, 2, 4}, {2, 3}, {3, 4})}, 1700, 6),
     ],
     ids=["any", "once each"],
@@ -117,7 +117,7 @@ def test_chains_of_three_need_a_fourth_process_and_are_not_ordered(
     assert [length for length in (1, 2, 3, 4) if respects_chains(found, length)] == [1, 2]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_chain_of_three_unicasts_can_overtake() -> None:
     """P1 sends to P4. The chain from P1 through P2 and P3 to P4 then overtakes that message."""
     ring = groups({1, 4}, {1, 2}, {2, 3}, {3, 4})

@@ -17,7 +17,7 @@ from precede.models.catalog import CATALOG
 MAX_SIZES = {"distinct_states": 4_000_000, "transitions": 12_000_000, "local_states": 300_000}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CATALOG)
 def test_the_default_check_is_small_and_has_the_listed_bound(name, capsys):
     result = check(name)

@@ -32,7 +32,7 @@ def delete_in_order(pairs: tuple[Pair, ...]) -> frozenset[tuple[int]]:
 entry = st.tuples(st.integers(1, 5))
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @given(st.lists(st.tuples(entry, entry), max_size=6))
 def test_in_place_equals_the_permutations(pairs: list[Pair]) -> None:
     found = in_place(pairs)

@@ -87,15 +87,15 @@ def test_control_is_6_bytes_a_pair() -> None:
     assert (DifferentialClocks().control_units(copy), DifferentialClocks().control_bytes(copy)) == (2, 12)
 
 
-@pytest.mark.sweep("ba-bound5-counts5-shortest5")
+@pytest.mark.slow("ba-bound5-counts5-shortest5")
 @pytest.mark.parametrize(
     ("letters", "bound", "counts", "shortest"),
     [
-        pytest.param("aa", {"sends": 3}, (8_606, 25_962), {}, marks=pytest.mark.sweep),
+        pytest.param("aa", {"sends": 3}, (8_606, 25_962), {}, marks=pytest.mark.slow),
         ("aa", {"sends": 2, "channel": "unordered"}, (724, 1_632), {}),
         ("aa", {"sends": 3, "processes": 2, "channel": "unordered"}, (248, 392), {}),
-        pytest.param("ab", {"sends": 3}, (1_401, 2_898), {}, marks=pytest.mark.sweep),
-        pytest.param("ab", {"sends": 3, "channel": "unordered"}, (1_401, 2_898), {}, marks=pytest.mark.sweep),
+        pytest.param("ab", {"sends": 3}, (1_401, 2_898), {}, marks=pytest.mark.slow),
+        pytest.param("ab", {"sends": 3, "channel": "unordered"}, (1_401, 2_898), {}, marks=pytest.mark.slow),
         ("ba", {"sends": 2}, (541, 1_308), {"CausalOrder": 6}),
         ("bb", {"sends": 2}, (136, 255), {"CausalOrder": 4}),
         ("bb", {"sends": 2, "channel": "unordered"}, (136, 255), {"CausalOrder": 4}),
@@ -145,7 +145,7 @@ def test_without_fifo_vectors_rebuilt_on_arrival_can_deadlock() -> None:
     }
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_without_fifo_causal_order_still_holds() -> None:
     """Causal order holds: the sender's own component is on every copy, so its messages are delivered in turn."""
     found = explored(DifferentialClocks(), channel="unordered")

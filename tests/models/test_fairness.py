@@ -21,7 +21,7 @@ from tests.common.fixtures.starvation import starving_states, starving_states_by
 from tests.common.oracles.reference_explorer import explored
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_with_a_circulating_token_fairness_per_process_allows_starvation() -> None:
     """While the token circulates, a process can keep receiving it and never receive a message. Fairness for each
     process (X-11b) allows that; fairness for each receipt (X-11a) does not."""
@@ -33,7 +33,7 @@ def test_with_a_circulating_token_fairness_per_process_allows_starvation() -> No
 
 @pytest.mark.parametrize(
     "model",
-    [pytest.param(KS(), marks=pytest.mark.sweep), SA(K=2), PsyncRequests()],
+    [pytest.param(KS(), marks=pytest.mark.slow), SA(K=2), PsyncRequests()],
     ids=lambda model: type(model).__name__,
 )
 def test_where_every_run_ends_any_fairness_is_enough(model: Model) -> None:

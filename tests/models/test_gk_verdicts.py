@@ -56,8 +56,8 @@ def explore_summary(model: GK, bounds: Bounds) -> Summary:
     ("bounds", "states", "transitions", "depth"),
     [
         (MULTICAST, 814, 1263, 6),
-        pytest.param(UNICAST, 3824, 6036, 6, marks=pytest.mark.sweep),
-        pytest.param(BROADCAST, 5430, 10605, 9, marks=pytest.mark.sweep),
+        pytest.param(UNICAST, 3824, 6036, 6, marks=pytest.mark.slow),
+        pytest.param(BROADCAST, 5430, 10605, 9, marks=pytest.mark.slow),
     ],
 )
 def test_figure_3_orders_semantically_dependent_messages(
@@ -72,40 +72,40 @@ def test_figure_3_orders_semantically_dependent_messages(
     [
         # A dependent send stays outside the awaited prefix (b), or is counted in PREV by the sender (c) or by both
         # sides (d).
-        pytest.param({"own_message": "b"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
-        pytest.param({"own_message": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
-        pytest.param({"own_message": "d", "vectors": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
+        pytest.param({"own_message": "b"}, UNICAST, DELAYED, marks=pytest.mark.slow),
+        pytest.param({"own_message": "c"}, UNICAST, DELAYED, marks=pytest.mark.slow),
+        pytest.param({"own_message": "d", "vectors": "c"}, UNICAST, DELAYED, marks=pytest.mark.slow),
         # Each sender's messages are delivered in order (b); the matrices hold message ids, not counts (c).
-        pytest.param({"tested": "b"}, UNICAST, {"NoNeedlessDelay": 2}, marks=pytest.mark.sweep),
-        pytest.param({"tested": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
+        pytest.param({"tested": "b"}, UNICAST, {"NoNeedlessDelay": 2}, marks=pytest.mark.slow),
+        pytest.param({"tested": "c"}, UNICAST, DELAYED, marks=pytest.mark.slow),
         # A receiver counts only its own copy (a); each copy is a send of its own (c).
-        pytest.param({"multicast": "a"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
-        pytest.param({"multicast": "a"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.sweep),
-        pytest.param({"multicast": "c"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.sweep),
+        pytest.param({"multicast": "a"}, UNICAST, DELAYED, marks=pytest.mark.slow),
+        pytest.param({"multicast": "a"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.slow),
+        pytest.param({"multicast": "c"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.slow),
         pytest.param(
-            {"multicast": "c", "decision": "b"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.sweep
+            {"multicast": "c", "decision": "b"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.slow
         ),
         # Whether CONC moves to PREV is decided for each copy.
-        pytest.param({"decision": "b"}, BROADCAST, DELAYED, marks=pytest.mark.sweep),
+        pytest.param({"decision": "b"}, BROADCAST, DELAYED, marks=pytest.mark.slow),
         # Packets also carry the vector time of the awaited prefix (b), and that of the send (c).
-        pytest.param({"vectors": "b"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
-        pytest.param({"vectors": "c"}, BROADCAST, DELAYED, marks=pytest.mark.sweep),
+        pytest.param({"vectors": "b"}, UNICAST, DELAYED, marks=pytest.mark.slow),
+        pytest.param({"vectors": "c"}, BROADCAST, DELAYED, marks=pytest.mark.slow),
         # A receipt merges PREV before CONC (b); a packet counts itself (c); a receipt counts in the local CONC (d).
-        pytest.param({"order": "b"}, UNICAST, DELAYED | {"Delivery": 5}, marks=pytest.mark.sweep),
+        pytest.param({"order": "b"}, UNICAST, DELAYED | {"Delivery": 5}, marks=pytest.mark.slow),
         ({"order": "c"}, MULTICAST, {"Delivery": 4, "NoNeedlessDelay": 4}),
-        pytest.param({"order": "d"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
-        pytest.param({"order": "d"}, BROADCAST, DELAYED | {"Delivery": 8}, marks=pytest.mark.sweep),
+        pytest.param({"order": "d"}, UNICAST, DELAYED, marks=pytest.mark.slow),
+        pytest.param({"order": "d"}, BROADCAST, DELAYED | {"Delivery": 8}, marks=pytest.mark.slow),
         # A delivery may depend on any earlier local event (b), or depends on the previous one (c).
         ({"deliveries": "b"}, MULTICAST, {}),
-        pytest.param({"deliveries": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
+        pytest.param({"deliveries": "c"}, UNICAST, DELAYED, marks=pytest.mark.slow),
         # CONC moves to PREV at every send.
-        pytest.param({"precedence": "b"}, BROADCAST, {"NoNeedlessDelay": 2}, marks=pytest.mark.sweep),
+        pytest.param({"precedence": "b"}, BROADCAST, {"NoNeedlessDelay": 2}, marks=pytest.mark.slow),
         pytest.param(
             # A packet waits for the receiver's PREV instead of its own SP.
             {"matrix": "a"},
             BROADCAST,
             {"CausalOrder": 4, "NoNeedlessDelay": 4, "Delivery": 5},
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
     ],
 )
@@ -115,27 +115,27 @@ def test_each_reading_violates_the_expected_properties(
     assert explore_summary(GK(**readings), bounds).violated == violated
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_deciding_e1_for_each_copy_changes_nothing_unless_copies_are_sends() -> None:
     assert explore_summary(GK(decision="b"), BROADCAST) == explore_summary(GK(), BROADCAST)
     assert explore_summary(GK(multicast="c"), BROADCAST).states == 6293
     assert explore_summary(GK(multicast="c", decision="b"), BROADCAST).states == 6233
 
 
-@pytest.mark.sweep("readings3-bounds3-None")
+@pytest.mark.slow("readings3-bounds3-None")
 @pytest.mark.parametrize(
     ("readings", "bounds", "shortest"),
     [
-        pytest.param({}, UNICAST, 4, marks=pytest.mark.sweep),
-        pytest.param({"tested": "c"}, UNICAST, 4, marks=pytest.mark.sweep),
-        pytest.param({"own_message": "b"}, UNICAST, None, marks=pytest.mark.sweep),
+        pytest.param({}, UNICAST, 4, marks=pytest.mark.slow),
+        pytest.param({"tested": "c"}, UNICAST, 4, marks=pytest.mark.slow),
+        pytest.param({"own_message": "b"}, UNICAST, None, marks=pytest.mark.slow),
         ({"own_message": "c"}, UNICAST, None),
-        pytest.param({"own_message": "b"}, BROADCAST, 6, marks=pytest.mark.sweep),
-        pytest.param({"own_message": "c"}, BROADCAST, 6, marks=pytest.mark.sweep),
-        pytest.param({"own_message": "b", "tested": "c"}, BROADCAST, None, marks=pytest.mark.sweep),
-        pytest.param({"own_message": "c", "tested": "c"}, BROADCAST, None, marks=pytest.mark.sweep),
-        pytest.param({"tested": "b"}, BROADCAST, None, marks=pytest.mark.sweep),
-        pytest.param({"precedence": "b"}, BROADCAST, None, marks=pytest.mark.sweep),
+        pytest.param({"own_message": "b"}, BROADCAST, 6, marks=pytest.mark.slow),
+        pytest.param({"own_message": "c"}, BROADCAST, 6, marks=pytest.mark.slow),
+        pytest.param({"own_message": "b", "tested": "c"}, BROADCAST, None, marks=pytest.mark.slow),
+        pytest.param({"own_message": "c", "tested": "c"}, BROADCAST, None, marks=pytest.mark.slow),
+        pytest.param({"tested": "b"}, BROADCAST, None, marks=pytest.mark.slow),
+        pytest.param({"precedence": "b"}, BROADCAST, None, marks=pytest.mark.slow),
     ],
 )
 def test_only_some_readings_keep_the_order_without_fifo(
@@ -147,16 +147,16 @@ def test_only_some_readings_keep_the_order_without_fifo(
     assert (violated.get("CausalOrder"), "Delivery" in violated) == (shortest, False)
 
 
-@pytest.mark.sweep("a")
+@pytest.mark.slow("a")
 @pytest.mark.parametrize(
-    "letter", ["a", pytest.param("b", marks=pytest.mark.sweep), pytest.param("c", marks=pytest.mark.sweep)]
+    "letter", ["a", pytest.param("b", marks=pytest.mark.slow), pytest.param("c", marks=pytest.mark.slow)]
 )
 def test_internal_events_violate_no_property(letter: str) -> None:
     model = GK(internal_step=letter, internal_events=1, chained=1)
     assert explore_summary(model, (("sends", 2), ("dests", "unicast"))) == Summary(3272, 6666, 7, {})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_total_dependency_chain_gives_ordinary_causal_order() -> None:
     """If every event depends on its predecessor, GK behaves as if E1 were always true, and so like RST."""
     chained, always = GK(chained=1, deliveries="c"), GK(chained=1, deliveries="c", precedence="b")
@@ -166,7 +166,7 @@ def test_a_total_dependency_chain_gives_ordinary_causal_order() -> None:
     assert explore_summary(chained, UNICAST + UNORDERED).violated == {"CausalOrder": 4}
 
 
-@pytest.mark.sweep("fifo-unicast", "unordered-unicast", "unordered-multicast", "fifo-multicast")
+@pytest.mark.slow("fifo-unicast", "unordered-unicast", "unordered-multicast", "fifo-multicast")
 @pytest.mark.parametrize("bounds", [MULTICAST, UNICAST], ids=["multicast", "unicast"])
 @pytest.mark.parametrize("channel", ["fifo", "unordered"])
 def test_gk_equals_rst_when_e1_is_always_true(bounds: Bounds, channel: str) -> None:
@@ -213,7 +213,7 @@ def strip_past(past: Past) -> Past:
     return Past(frozenset(map(strip_sent, past.sent)), past.delivered)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_self_addressed_messages_are_ordered_unless_counted_twice() -> None:
     assert [GK(own_copy=letter).self_addressed for letter in "abcd"] == [False, True, True, True]
     network = (("processes", 2), ("sends", 2), ("self_addressed", "network"))

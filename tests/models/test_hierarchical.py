@@ -106,7 +106,7 @@ def check_claims(model: Hierarchical, **bounds: Any) -> tuple[int, Verdict]:
     return len(found.states), {name: length for name, length in found.violated.items() if name in model.claims}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_claims_hold_with_three_processes() -> None:
     assert check_claims(Hierarchical(), processes=3, sends=3) == (9258, {})
 
@@ -117,7 +117,7 @@ def test_between_a_process_and_its_representative_channels_have_to_be_fifo(lette
     assert found[1] == {"CausalOrder": 3}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_with_ks_in_the_clusters_channels_need_not_be_fifo() -> None:
     assert check_claims(Hierarchical(local="b"), processes=3, sends=3, channel="unordered") == (9752, {})
 
@@ -128,24 +128,24 @@ LEVELS = sets({2, 3, 4}, {3, 4})
 """Nested clusters: P2 represents {2,3,4}, P3 represents {3,4}, and P1 is alone."""
 
 
-@pytest.mark.sweep("a-3051")
+@pytest.mark.slow("a-3051")
 @pytest.mark.parametrize(
     ("letter", "states"),
-    [("a", 3051), pytest.param("b", 4015, marks=pytest.mark.sweep), pytest.param("c", 3051, marks=pytest.mark.sweep)],
+    [("a", 3051), pytest.param("b", 4015, marks=pytest.mark.slow), pytest.param("c", 3051, marks=pytest.mark.slow)],
 )
 def test_the_claims_hold_with_three_levels(letter: str, states: int) -> None:
     found = check_claims(Hierarchical(LEVELS, letter), processes=4, sends=3, dests="groups", groups=TRIANGLE)
     assert found == (states, {})
 
 
-@pytest.mark.sweep("c-verdict2")
+@pytest.mark.slow("c-verdict2")
 @pytest.mark.parametrize(
     ("letter", "verdict"),
     [
-        pytest.param("a", {}, marks=pytest.mark.sweep),
-        pytest.param("b", {}, marks=pytest.mark.sweep),
+        pytest.param("a", {}, marks=pytest.mark.slow),
+        pytest.param("b", {}, marks=pytest.mark.slow),
         ("c", {}),
-        pytest.param("d", {"CausalOrder": 6}, marks=pytest.mark.sweep),
+        pytest.param("d", {"CausalOrder": 6}, marks=pytest.mark.slow),
     ],
 )
 def test_a_representative_must_forward_on_delivery_not_on_arrival(letter: str, verdict: Verdict) -> None:

@@ -235,7 +235,7 @@ def test_each_reading_has_the_expected_violations_with_two_multicasts(
     assert (len(found.states), found.violated) == (states, violated)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_without_r5_redundant_information_takes_three_multicasts() -> None:
     found = explored(Jang(comparison="c"), processes=3, sends=3)
     assert (len(found.states), found.violated) == (8757, {"Minimality": 5, "RedundantInState": 5})
@@ -246,7 +246,7 @@ def test_without_r5_redundant_information_takes_three_multicasts() -> None:
     [
         (Jang(), {}),
         (Jang(constraints="b"), {}),
-        pytest.param(Jang(comparison="b"), REDUNDANT_IN_STATE | {"RedundantInPacket": 5}, marks=pytest.mark.sweep),
+        pytest.param(Jang(comparison="b"), REDUNDANT_IN_STATE | {"RedundantInPacket": 5}, marks=pytest.mark.slow),
         (Jang(comparison="c"), {}),
     ],
 )

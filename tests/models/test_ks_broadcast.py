@@ -80,7 +80,7 @@ def to_bss_state(state: ReferenceState) -> ReferenceState:
 
 @pytest.mark.parametrize(
     "bounds",
-    [pytest.param((3, 3), marks=pytest.mark.sweep), (2, 4), pytest.param((4, 2), marks=pytest.mark.sweep)],
+    [pytest.param((3, 3), marks=pytest.mark.slow), (2, 4), pytest.param((4, 2), marks=pytest.mark.slow)],
     ids=str,
 )
 def test_the_same_states_and_transitions_as_bss(bounds: tuple[int, int]) -> None:
@@ -94,7 +94,7 @@ def test_the_same_states_and_transitions_as_bss(bounds: tuple[int, int]) -> None
     assert (ours.transitions, bss.violated) == (bss.transitions, {})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_broadcasts_are_ordered_but_carry_redundant_facts() -> None:
     found = explored(KSBroadcast(), sends=3)
     assert (len(found.states), found.transitions) == (1085, 2424)

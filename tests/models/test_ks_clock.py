@@ -61,7 +61,7 @@ def facts(state: Any, past: Past) -> set[Any]:
     return {(number[st], d) for st, D in state.ks.LOG for d in D}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_ticks_at_deliveries_change_names_only() -> None:
     """With three multicasts, KS-15b has as many states as plain KS, and LOG holds exactly the required facts."""
     found = explored(KSClock())
@@ -71,7 +71,7 @@ def test_ticks_at_deliveries_change_names_only() -> None:
     assert any(clock_of(sent) != sent.message.number for local in locals_ for sent in local.past.sent)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_ticks_at_every_event_change_nothing_either() -> None:
     """KS-15c violates no property with two multicasts and one internal event at each process."""
     found = explored(KSClock(ticks="c"), sends=2)

@@ -75,13 +75,13 @@ def test_a_process_cannot_send_to_a_process_before_it_hears_of_it() -> None:
     assert model.internal(step.state) is None
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_encoding_changes_no_run() -> None:
     found = explored(KSComplement())
     assert (len(found.states), found.transitions, found.violated) == (8757, 17634, {})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_changing_set_of_processes_violates_causal_order() -> None:
     """A complement is decoded wrongly if sender and receiver know different sets of processes."""
     found = explored(KSComplementChanging())

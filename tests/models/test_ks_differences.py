@@ -117,7 +117,7 @@ ARRIVALS = {"fifo": (10521, 21750), "unordered": (16398, 38232)}
 steps."""
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("letter", "channel", "counts", "violated"),
     [

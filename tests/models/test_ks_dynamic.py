@@ -112,7 +112,7 @@ STALE_ENTRY_VIOLATIONS = {"NoNeedlessDelay": 3, "Delivery": 4, "CausalOrder": 6}
         ("c", 1, 356, {}),
         ("c", 0, 1087, {}),
         ("d", 1, 406, STALE_ENTRY_VIOLATIONS),
-        pytest.param("d", 0, 1232, {"NoNeedlessDelay": 4, "Delivery": 6, "CausalOrder": 6}, marks=pytest.mark.sweep),
+        pytest.param("d", 0, 1232, {"NoNeedlessDelay": 4, "Delivery": 6, "CausalOrder": 6}, marks=pytest.mark.slow),
     ],
 )
 def test_the_properties_hold_only_if_the_joining_process_gets_a_new_id(
@@ -138,13 +138,13 @@ def test_a_clock_that_starts_below_the_earlier_timestamps_is_not_the_same(monkey
     assert len(explored(KSDynamic(identity="d")).states) != 406
 
 
-@pytest.mark.sweep("{}-a-5715")
+@pytest.mark.slow("{}-a-5715")
 @pytest.mark.parametrize(
     ("parameters", "null_entries", "states"),
     [
         ({}, "a", 5715),
-        pytest.param({"announced": 0}, "a", 4932, marks=pytest.mark.sweep),
-        pytest.param({"announced": 0}, "d", 4932, marks=pytest.mark.sweep),
+        pytest.param({"announced": 0}, "a", 4932, marks=pytest.mark.slow),
+        pytest.param({"announced": 0}, "d", 4932, marks=pytest.mark.slow),
     ],
     ids=str,
 )

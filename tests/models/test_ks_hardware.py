@@ -71,7 +71,7 @@ def test_empty_entries_are_deleted_unless_ks_9c() -> None:
     }
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("letter", "channel"),
     [

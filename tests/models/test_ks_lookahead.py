@@ -120,7 +120,7 @@ WRONG_FACTS = {
 WRONG_FACTS_FIFO = {name: steps + 1 for name, steps in WRONG_FACTS.items()}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "channel", "states", "violated"),
     [
@@ -148,7 +148,7 @@ def test_every_lookahead_stores_wrong_facts_with_three_multicasts(
     [
         ("a", 790, 6, 7),
         ("b", 612, None, None),
-        pytest.param("c", 1892, 4, None, marks=pytest.mark.sweep),
+        pytest.param("c", 1892, 4, None, marks=pytest.mark.slow),
         ("d", 676, 6, 4),
         ("e", 480, None, None),
     ],
@@ -167,7 +167,7 @@ def test_sequential_waits_are_equivalent_to_a_single_test() -> None:
     assert (len(found.states), found.transitions, found.violated) == (480, 898, {})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_ks_3c_violates_causal_order_with_two_processes() -> None:
     """Under KS-3c, P2 reports 1.1 and 1.2 to P1 as delivered while they are still waiting at P2."""
     found = explored(KSLookahead(ahead="c"), processes=2, sends=4)

@@ -38,7 +38,7 @@ def counts(of: StateGraph) -> tuple[int, int]:
     return len(of.states), of.transitions
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "readings",
     [
@@ -55,7 +55,7 @@ def test_these_readings_make_no_difference(readings: dict[str, str]) -> None:
     assert (counts(explore_reading(**readings)), explore_reading(**readings).violated) == (CAUSAL_ORDER_COUNTS, {})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_one_copy_for_all_destinations_is_not_causal() -> None:
     """Under KS-6c all copies share one set of entries. Of two multicasts to P2 and P3, the second one's copy for P3
     then does not list the first."""
@@ -66,7 +66,7 @@ def test_one_copy_for_all_destinations_is_not_causal() -> None:
     assert (counts(fifo), fifo.violated) == ((9109, 18531), missing | {"CausalOrder": 4})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_with_the_maximum_in_sr_a_lost_order_leaves_no_message_stuck() -> None:
     """KS-6c still violates causal order, but if SR never decreases (KS-14b), no message waits for ever."""
     both = explore_reading(copies="c", last_delivered="b")
@@ -89,7 +89,7 @@ def sr_decreases(of: StateGraph) -> bool:
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_sr_never_decreases_on_either_channel() -> None:
     """Hence assigning SR equals taking the maximum, and an entry need not be tested twice. SR decreases only under a
     reading that already violates causal order, such as KS-6c."""
@@ -97,7 +97,7 @@ def test_sr_never_decreases_on_either_channel() -> None:
     assert sr_decreases(explore_reading(copies="c"))
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "unordered-network-states0-redundant0",
     "fifo-network-states0-redundant0",
     "fifo-at-send-states1-redundant1",
@@ -120,7 +120,7 @@ def test_self_addressed_messages_are_ordered_but_ks_7c_keeps_a_redundant_fact(
         assert (counts(of), of.violated) == (states, violated)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_removing_the_receiver_from_log_loses_its_own_messages_to_itself() -> None:
     """Under KS-34b a receiver removes itself from all of LOG, and so forgets its own copies that are still in
     transit."""

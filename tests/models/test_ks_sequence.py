@@ -62,7 +62,7 @@ def test_a_copy_in_sequence_that_waits_for_another_sender_arrives_only_with_b(le
     assert [(step.delivered, step.state.last) for step in steps] == ([((), (1, 0, 0))] if letter == "b" else [])  # type: ignore[attr-defined]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("letter", "counts"), [("b", (10521, 21750)), ("c", (8757, 17634))])
 def test_sequence_numbers_only_order_arrivals(letter: str, counts: tuple[int, int]) -> None:
     """With three multicasts on unordered channels, KS-31b has the counts of KS with a buffer on FIFO channels, and

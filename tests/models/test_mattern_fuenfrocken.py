@@ -104,14 +104,14 @@ def explore_three_unicasts(readings: str = "aaa") -> StateGraph:
     return explored(MatternFuenfrocken(*readings), sends=3)
 
 
-@pytest.mark.sweep("aab-5082-10542-violated2")
+@pytest.mark.slow("aab-5082-10542-violated2")
 @pytest.mark.parametrize(
     ("readings", "states", "transitions", "violated"),
     [
-        pytest.param("aaa", 9359, 24_174, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
-        pytest.param("baa", 10_139, 27_312, {"CausalOrder": 6}, marks=pytest.mark.sweep),
+        pytest.param("aaa", 9359, 24_174, {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
+        pytest.param("baa", 10_139, 27_312, {"CausalOrder": 6}, marks=pytest.mark.slow),
         ("aab", 5082, 10_542, {"NoNeedlessDelay": 4}),
-        pytest.param("bab", 5082, 10_680, {}, marks=pytest.mark.sweep),
+        pytest.param("bab", 5082, 10_680, {}, marks=pytest.mark.slow),
     ],
 )
 def test_unicasts_are_ordered_unless_an_early_acknowledged_queue_is_read_out_of_order(
@@ -124,10 +124,10 @@ def test_unicasts_are_ordered_unless_an_early_acknowledged_queue_is_read_out_of_
 @pytest.mark.parametrize(
     ("readings", "states", "violated"),
     [
-        pytest.param("aba", 3334, {"CausalOrder": 6, "NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
-        pytest.param("aca", 7900, {"CausalOrder": 6, "NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
-        pytest.param("ada", 4600, {"NoNeedlessDelay": 2}, marks=pytest.mark.sweep),
-        pytest.param("bda", 4828, {"CausalOrder": 8, "NoNeedlessDelay": 2}, marks=pytest.mark.sweep),
+        pytest.param("aba", 3334, {"CausalOrder": 6, "NoNeedlessDelay": 4}, marks=pytest.mark.slow),
+        pytest.param("aca", 7900, {"CausalOrder": 6, "NoNeedlessDelay": 4}, marks=pytest.mark.slow),
+        pytest.param("ada", 4600, {"NoNeedlessDelay": 2}, marks=pytest.mark.slow),
+        pytest.param("bda", 4828, {"CausalOrder": 8, "NoNeedlessDelay": 2}, marks=pytest.mark.slow),
         ("adb", 316, {"Delivery": 2, "NoNeedlessDelay": 2}),
     ],
 )
@@ -142,7 +142,7 @@ def in_transit(state: ReferenceState) -> list[Transit]:
     return [transit for transit, _ in state.network]  # type: ignore[misc]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_no_sender_has_more_than_one_message_without_acknowledgement() -> None:
     """For each sender, at most one packet or acknowledgement is in transit (claim C-B-2)."""
     most = 0
@@ -159,7 +159,7 @@ def has_arrived(state: ReferenceState, message: Message) -> bool:
     return (message.sender, message.number) in there.past.delivered_at(d) or message in there.state.IN
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_transmission_waits_for_arrival_but_not_delivery_of_earlier_messages() -> None:
     """Let M causally precede M'. M has always arrived when M' is transmitted, but perhaps not when the application
     sends M', and M may still be undelivered. Kshemkalyani and Singhal (Section 7.1) say instead that M is delivered
@@ -177,8 +177,8 @@ def test_transmission_waits_for_arrival_but_not_delivery_of_earlier_messages() -
     assert late_delivery and late_arrival
 
 
-@pytest.mark.sweep("unordered-8")
-@pytest.mark.parametrize(("channel", "shortest"), [("unordered", 8), pytest.param("fifo", 12, marks=pytest.mark.sweep)])
+@pytest.mark.slow("unordered-8")
+@pytest.mark.parametrize(("channel", "shortest"), [("unordered", 8), pytest.param("fifo", 12, marks=pytest.mark.slow)])
 def test_a_released_message_must_keep_the_place_of_its_arrival(channel: str, shortest: int) -> None:
     """A mutant that queues a message when it is released, instead of when it arrives, violates causal order."""
 

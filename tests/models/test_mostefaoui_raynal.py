@@ -186,21 +186,21 @@ def test_the_own_copy_is_delivered_at_once() -> None:
 Verdict = dict[str, int]
 
 
-@pytest.mark.sweep("model8-3-3196-6522-violated8")
+@pytest.mark.slow("model8-3-3196-6522-violated8")
 @pytest.mark.parametrize(
     ("model", "sends", "states", "transitions", "violated"),
     [
-        pytest.param(MostefaouiRaynal(), 2, 6613, 18810, {}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(phase="e"), 2, 3589, 9135, {}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(updated="d"), 2, 3052, 7878, {"Delivery": 6}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(groups=PAIRS), 3, 3196, 6522, {}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="b"), 3, 3166, 6474, {}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="c"), 3, 3166, 6474, {}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="d"), 3, 2572, 5010, {}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="e"), 3, 1750, 3018, {}, marks=pytest.mark.sweep),
+        pytest.param(MostefaouiRaynal(), 2, 6613, 18810, {}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(phase="e"), 2, 3589, 9135, {}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(updated="d"), 2, 3052, 7878, {"Delivery": 6}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(groups=PAIRS), 3, 3196, 6522, {}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="b"), 3, 3166, 6474, {}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="c"), 3, 3166, 6474, {}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="d"), 3, 2572, 5010, {}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(groups=PAIRS, phase="e"), 3, 1750, 3018, {}, marks=pytest.mark.slow),
         (MostefaouiRaynal(groups=PAIRS, updated="b"), 3, 3196, 6522, {}),
-        pytest.param(MostefaouiRaynal(groups=PAIRS, updated="c"), 3, 3196, 6522, {}, marks=pytest.mark.sweep),
-        pytest.param(MostefaouiRaynal(groups=PAIRS, updated="d"), 3, 3160, 6438, {}, marks=pytest.mark.sweep),
+        pytest.param(MostefaouiRaynal(groups=PAIRS, updated="c"), 3, 3196, 6522, {}, marks=pytest.mark.slow),
+        pytest.param(MostefaouiRaynal(groups=PAIRS, updated="d"), 3, 3160, 6438, {}, marks=pytest.mark.slow),
     ],
 )
 def test_the_claims_hold_unless_all_updates_wait_for_the_delivery(
@@ -211,14 +211,14 @@ def test_the_claims_hold_unless_all_updates_wait_for_the_delivery(
     assert (len(found.states), found.transitions, claimed) == (states, transitions, violated)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_message_to_two_processes_causes_at_most_four_nulls() -> None:
     """The longest run of two broadcasts has two sends, four arrivals of messages and eight arrivals of nulls."""
     assert explored(MostefaouiRaynal(groups=(ALL,)), processes=3, sends=2).depth == 2 + 4 + 8
     assert explored(MostefaouiRaynal(groups=PAIRS), processes=3, sends=2).depth == 2 + 2 + 2
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_message_may_wait_for_nulls_alone() -> None:
     """The second message of a sender waits until the third process has heard of the first."""
     assert explored(MostefaouiRaynal(groups=(ALL,)), processes=3, sends=2).violated == {"NoNeedlessDelay": 4}
@@ -227,10 +227,10 @@ def test_a_message_may_wait_for_nulls_alone() -> None:
 @pytest.mark.parametrize(
     ("letter", "length"),
     [
-        pytest.param("a", 3, marks=pytest.mark.sweep),
-        pytest.param("b", 3, marks=pytest.mark.sweep),
-        pytest.param("c", 3, marks=pytest.mark.sweep),
-        pytest.param("d", 5, marks=pytest.mark.sweep),
+        pytest.param("a", 3, marks=pytest.mark.slow),
+        pytest.param("b", 3, marks=pytest.mark.slow),
+        pytest.param("c", 3, marks=pytest.mark.slow),
+        pytest.param("d", 5, marks=pytest.mark.slow),
         ("e", 5),
     ],
 )

@@ -96,14 +96,14 @@ def test_for_losses_must_return_the_model():
         check(Forgetful, sends=1, lose=1)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_on_reliable_channels_delivery_needs_c2_and_not_c1(capsys):
     run(["ablate", "hybrid-buffering", "--sends", "3", "--json", "-"])
     needed = {entry["label"]: entry["needed_for"] for entry in json.loads(capsys.readouterr().out)["labels"]}
     assert (needed["c1"], needed["c2"]) == ([], ["liveness"])
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "options"),
     [

@@ -86,14 +86,14 @@ def test_broadcasts_violate_no_property(channel: str) -> None:
     assert (len(found.states), found.transitions, found.violated) == (1_085, 2_424, {})
 
 
-@pytest.mark.sweep("c-unordered-1163-shortest2")
+@pytest.mark.slow("c-unordered-1163-shortest2")
 @pytest.mark.parametrize(
     ("letter", "channel", "states", "shortest"),
     [
         ("b", "unordered", 743, {"NoNeedlessDelay": 2, "Delivery": 3}),
         ("b", "fifo", 743, {"NoNeedlessDelay": 2, "Delivery": 3}),
         ("c", "unordered", 1_163, {"CausalOrder": 4}),
-        pytest.param("c", "fifo", 1_151, {"CausalOrder": 5}, marks=pytest.mark.sweep),
+        pytest.param("c", "fifo", 1_151, {"CausalOrder": 5}, marks=pytest.mark.slow),
     ],
 )
 def test_unicasts_either_block_or_violate_causal_order(
@@ -157,13 +157,13 @@ def explore_and_count_stuck(model: PsyncRequests, **bounds: Any) -> tuple[StateG
     ("repeats", "bounds", "states", "held", "shortest"),
     [
         (0, {"sends": 2}, 304, 0, {}),
-        pytest.param(0, {"sends": 3, "channel": "fifo"}, 2_636, 0, {}, marks=pytest.mark.sweep),
-        pytest.param(0, {"sends": 2, "duplicates": 1}, 1_888, 0, {}, marks=pytest.mark.sweep),
+        pytest.param(0, {"sends": 3, "channel": "fifo"}, 2_636, 0, {}, marks=pytest.mark.slow),
+        pytest.param(0, {"sends": 2, "duplicates": 1}, 1_888, 0, {}, marks=pytest.mark.slow),
         (0, {"sends": 2, "losses": 1}, 793, 0, {"Delivery": 3}),
         (0, {"sends": 3, "processes": 2, "losses": 1}, 325, 0, {"Delivery": 2}),
-        pytest.param(0, {"sends": 2, "losses": 2}, 1_126, 12, {"Delivery": 3}, marks=pytest.mark.sweep),
-        pytest.param(1, {"sends": 2, "losses": 2}, 2_947, 0, {"Delivery": 3}, marks=pytest.mark.sweep),
-        pytest.param(0, {"sends": 2, "losses": 1, "crashes": 1}, 3_118, 18, {"Delivery": 3}, marks=pytest.mark.sweep),
+        pytest.param(0, {"sends": 2, "losses": 2}, 1_126, 12, {"Delivery": 3}, marks=pytest.mark.slow),
+        pytest.param(1, {"sends": 2, "losses": 2}, 2_947, 0, {"Delivery": 3}, marks=pytest.mark.slow),
+        pytest.param(0, {"sends": 2, "losses": 1, "crashes": 1}, 3_118, 18, {"Delivery": 3}, marks=pytest.mark.slow),
     ],
     ids=str,
 )

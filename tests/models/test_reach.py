@@ -68,7 +68,7 @@ COUNTS = {
 """Distinct states and transitions."""
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in CATALOG if name not in TOO_LARGE])
 def test_a_model_is_fully_explored_within_a_minute_and_its_claims_hold(name: str) -> None:
     loaded = load_model(name)

@@ -158,13 +158,13 @@ def test_each_reading_has_the_expected_violations_with_two_multicasts(
     assert (len(found.states), found.violated) == (states, violated)
 
 
-@pytest.mark.sweep("model0-1145-violated0")
+@pytest.mark.slow("model0-1145-violated0")
 @pytest.mark.parametrize(
     ("model", "states", "violated"),
     [
         (RST(recorded="c"), 1145, {}),
         (RST(copies="b"), 1145, {}),
-        pytest.param(RST(maxima="b"), 1151, {"CausalOrder": 5}, marks=pytest.mark.sweep),
+        pytest.param(RST(maxima="b"), 1151, {"CausalOrder": 5}, marks=pytest.mark.slow),
         (RST(maxima="b", recorded="c"), 1151, {"CausalOrder": 5}),
         (RST(tested="a"), 1307, {"CausalOrder": 3, "Delivery": 3, "NoNeedlessDelay": 3}),
         (RST(tested="a", recorded="c"), 1337, {"CausalOrder": 3, "Delivery": 4, "NoNeedlessDelay": 4}),
@@ -208,7 +208,7 @@ def test_messages_to_oneself_need_the_diagonal(model: RST, states: int, violated
     assert (len(found.states), found.violated) == (states, violated)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_copy_delivered_at_the_send_needs_no_diagonal() -> None:
     for diagonal in "ab":
         found = explored(RST(own_copy="b", diagonal=diagonal), processes=2, sends=3, self_addressed="at-send")

@@ -172,38 +172,38 @@ CAUSAL_ORDER_COUNTS = (8_757, 17_634)
     ("readings", "counts", "violated"),
     [
         # The default readings, with ever smaller thresholds.
-        pytest.param({"K": 0}, CAUSAL_ORDER_COUNTS, {}, marks=pytest.mark.sweep),
-        pytest.param({"K": 9}, CAUSAL_ORDER_COUNTS, {}, marks=pytest.mark.sweep),
-        pytest.param({"K": 3}, (8_847, 17_797), {}, marks=pytest.mark.sweep),
-        pytest.param({"K": 2}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
-        pytest.param({"K": 1}, (11_049, 22_413), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        pytest.param({"K": 0}, CAUSAL_ORDER_COUNTS, {}, marks=pytest.mark.slow),
+        pytest.param({"K": 9}, CAUSAL_ORDER_COUNTS, {}, marks=pytest.mark.slow),
+        pytest.param({"K": 3}, (8_847, 17_797), {}, marks=pytest.mark.slow),
+        pytest.param({"K": 2}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.slow),
+        pytest.param({"K": 1}, (11_049, 22_413), NEEDLESS_DELAY, marks=pytest.mark.slow),
         # A packet gets M after its destination's column is reset (b), or after its own message is counted too (c).
-        pytest.param({"K": 9, "attached": "b"}, (9_810, 20_244), {"CausalOrder": 4}, marks=pytest.mark.sweep),
+        pytest.param({"K": 9, "attached": "b"}, (9_810, 20_244), {"CausalOrder": 4}, marks=pytest.mark.slow),
         ({"K": 9, "attached": "c"}, (334, 576), {"Delivery": 1, "NoNeedlessDelay": 1}),
         # K entries are already too many.
-        pytest.param({"K": 3, "exceeded": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        pytest.param({"K": 3, "exceeded": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.slow),
         # Only one extra message is sent, even if M is still too full.
-        pytest.param({"K": 2, "repeated": "a"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "repeated": "a"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.slow),
         # The threshold is checked only after deliveries (b), only after sends (c), or just before sends (d).
-        pytest.param({"K": 2, "checked": "b"}, (10_740, 21_873), NEEDLESS_DELAY, marks=pytest.mark.sweep),
-        pytest.param({"K": 2, "checked": "c"}, (8_799, 17_700), {}, marks=pytest.mark.sweep),
-        pytest.param({"K": 2, "checked": "d"}, (8_835, 17_754), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "checked": "b"}, (10_740, 21_873), NEEDLESS_DELAY, marks=pytest.mark.slow),
+        pytest.param({"K": 2, "checked": "c"}, (8_799, 17_700), {}, marks=pytest.mark.slow),
+        pytest.param({"K": 2, "checked": "d"}, (8_835, 17_754), NEEDLESS_DELAY, marks=pytest.mark.slow),
         # Extra messages are counted nowhere (b), only in M (c), or only in DELIV (d).
-        pytest.param({"K": 2, "extras_counted": "b"}, (10_932, 22_341), {"CausalOrder": 6}, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "extras_counted": "b"}, (10_932, 22_341), {"CausalOrder": 6}, marks=pytest.mark.slow),
         pytest.param(
-            {"K": 2, "extras_counted": "c"}, (10_620, 21_693), NEEDLESS_DELAY | {"Delivery": 8}, marks=pytest.mark.sweep
+            {"K": 2, "extras_counted": "c"}, (10_620, 21_693), NEEDLESS_DELAY | {"Delivery": 8}, marks=pytest.mark.slow
         ),
-        pytest.param({"K": 2, "extras_counted": "d"}, (10_950, 22_383), {"CausalOrder": 6}, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "extras_counted": "d"}, (10_950, 22_383), {"CausalOrder": 6}, marks=pytest.mark.slow),
         # An extra message is merged into the receiver's M, carries all of M, or both.
-        pytest.param({"K": 2, "extras_merged": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
-        pytest.param({"K": 2, "carried": "b"}, (11_580, 24_285), NEEDLESS_DELAY, marks=pytest.mark.sweep),
-        pytest.param({"K": 3, "carried": "b", "extras_merged": "b"}, (8_875, 17_835), {}, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "extras_merged": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.slow),
+        pytest.param({"K": 2, "carried": "b"}, (11_580, 24_285), NEEDLESS_DELAY, marks=pytest.mark.slow),
+        pytest.param({"K": 3, "carried": "b", "extras_merged": "b"}, (8_875, 17_835), {}, marks=pytest.mark.slow),
         # A receiver does not record the other copies of a multicast (b); the copies are successive unicasts (c).
-        pytest.param({"K": 9, "multicast": "b"}, (9_738, 20_076), {"CausalOrder": 4}, marks=pytest.mark.sweep),
-        pytest.param({"K": 9, "multicast": "c"}, (9_235, 18_819), {"CausalOrder": 4}, marks=pytest.mark.sweep),
+        pytest.param({"K": 9, "multicast": "b"}, (9_738, 20_076), {"CausalOrder": 4}, marks=pytest.mark.slow),
+        pytest.param({"K": 9, "multicast": "c"}, (9_235, 18_819), {"CausalOrder": 4}, marks=pytest.mark.slow),
         # Of the fullest columns, that of the highest process id is sent away (b), or any (c).
-        pytest.param({"K": 2, "victim": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
-        pytest.param({"K": 3, "victim": "c"}, (9_270, 18_864), {}, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "victim": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.slow),
+        pytest.param({"K": 3, "victim": "c"}, (9_270, 18_864), {}, marks=pytest.mark.slow),
     ],
     ids=str,
 )
@@ -215,7 +215,7 @@ def test_each_reading_has_the_expected_violations_with_three_multicasts(
     assert found.violated == violated
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "states", "violated"),
     [
@@ -237,7 +237,7 @@ def test_each_reading_has_the_expected_violations_with_four_unicasts(
     assert (len(found.states), found.violated) == (states, violated)
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "{'K': 1, 'attached': 'b'}-{'CausalOrder': 4, 'NoNeedlessDelay': 6}-fifo",
     "{'K': 1, 'extras_counted': 'c'}-{'NoNeedlessDelay': 6, 'Delivery': 9}-fifo-delivery",
     "{'K': 1}-{'NoNeedlessDelay': 6}-fifo",
@@ -267,8 +267,8 @@ def test_fifo_channels_repair_no_faulty_reading(
 @pytest.mark.parametrize(
     ("letter", "self_addressed", "violated"),
     [
-        pytest.param("b", "network", {"CausalOrder": 5}, marks=pytest.mark.sweep),
-        pytest.param("c", "network", {"CausalOrder": 3}, marks=pytest.mark.sweep),
+        pytest.param("b", "network", {"CausalOrder": 5}, marks=pytest.mark.slow),
+        pytest.param("c", "network", {"CausalOrder": 3}, marks=pytest.mark.slow),
         ("b", "at-send", {}),
         ("c", "at-send", {}),
     ],
@@ -290,7 +290,7 @@ def test_a_wrong_threshold_is_an_error_of_the_model() -> None:
         check(SA(K=-1))
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_every_step_runs_and_both_waits_are_entered() -> None:
     loaded = load_model("sa")
     calls = ModelCalls(replace(loaded, model=replace(loaded.model, K=2)), Bounds(processes=3, sends=3))

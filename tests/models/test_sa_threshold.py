@@ -41,7 +41,7 @@ def columns_of(M: Matrix) -> dict[int, Vector]:
     return {i: tuple(row[i - 1] for row in M) for i in range(1, len(M) + 1)}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "stored", "attached"),
     [
@@ -98,7 +98,7 @@ class OwnThresholds(SA):
         return self.first + i
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("first", [0, 1])
 def test_processes_may_have_different_thresholds(first: int) -> None:
     """Different thresholds cause at most needless delays. That answers the paper's open question C-SA-FW3 at this

@@ -61,7 +61,7 @@ def requires_extra(column: tuple[int, ...], extra: Transit) -> bool:
     return column[k] >= carried_column(extra.packet)[k] + 1
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bounds", "states"),
     [({"sends": 3}, {1: 66}), ({"sends": 4, "dests": "unicast"}, {})],

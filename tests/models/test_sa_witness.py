@@ -40,7 +40,7 @@ def in_transit(found: StateGraph) -> set[Packet | Signal]:
 WORKLOADS: list[dict[str, Any]] = [{"sends": 3}, {"sends": 4, "dests": "unicast"}]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("K", "bounds"), [(2, WORKLOADS[0]), (1, WORKLOADS[1])])
 def test_every_count_is_of_messages_sent_before_and_no_extra_message_is_left(K: int, bounds: dict[str, Any]) -> None:
     """Every message that a packet waits for was sent before it (C-SA-ACC), and nothing stays in transit (C-SA-T6)."""
@@ -58,7 +58,7 @@ def columns_of(M: Matrix) -> dict[int, Vector]:
     return {i: tuple(row[i - 1] for row in M) for i in range(1, len(M) + 1)}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("K", "bounds", "wrong"),
     [
@@ -77,7 +77,7 @@ def test_sa_keeps_redundant_facts_and_extra_messages_replace_required_ones(
     assert {name: steps for name, steps in violated.items() if "In" in name} == wrong
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", WORKLOADS)
 def test_the_ghost_record_does_not_change_the_behaviour_of_sa(bounds: dict[str, Any]) -> None:
     """Without the record, the local states and the packets are exactly those of plain SA."""

@@ -204,7 +204,7 @@ def check_claims(model: Separators, **bounds: Any) -> tuple[int, int, Verdict]:
     return len(found.states), found.transitions, claimed
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("inner", "states", "transitions"), [("a", 9752, 17164), ("b", 9205, 16708)])
 def test_the_claims_hold_with_three_processes_in_two_zones(inner: str, states: int, transitions: int) -> None:
     assert check_claims(Separators(inner=inner), processes=3, sends=3) == (states, transitions, {})
@@ -218,10 +218,10 @@ def test_the_order_of_a_zone_includes_that_of_its_channels() -> None:
 STAR = sets({1, 2}, {1, 3}, {1, 4})
 
 
-@pytest.mark.sweep("zones2-1912")
+@pytest.mark.slow("zones2-1912")
 @pytest.mark.parametrize(
     ("zones", "states"),
-    [pytest.param((), 2647, marks=pytest.mark.sweep), pytest.param(CHAIN, 4015, marks=pytest.mark.sweep), (STAR, 1912)],
+    [pytest.param((), 2647, marks=pytest.mark.slow), pytest.param(CHAIN, 4015, marks=pytest.mark.slow), (STAR, 1912)],
 )
 def test_the_claims_hold_with_four_processes_in_acyclic_zones(zones: Sets, states: int) -> None:
     found = check_claims(Separators(zones), processes=4, sends=3, dests="groups", groups=TRIANGLE)
@@ -240,12 +240,12 @@ def test_cycles_bypasses_and_early_forwarding_violate_causal_order(letter: str, 
 @pytest.mark.parametrize(
     ("letter", "channel", "length"),
     [
-        pytest.param("a", "fifo", 0, marks=pytest.mark.sweep),
-        pytest.param("b", "fifo", 5, marks=pytest.mark.sweep),
+        pytest.param("a", "fifo", 0, marks=pytest.mark.slow),
+        pytest.param("b", "fifo", 5, marks=pytest.mark.slow),
         ("c", "fifo", 5),
-        pytest.param("d", "unordered", 5, marks=pytest.mark.sweep),
-        pytest.param("d", "fifo", 5, marks=pytest.mark.sweep),
-        pytest.param("e", "fifo", 6, marks=pytest.mark.sweep),
+        pytest.param("d", "unordered", 5, marks=pytest.mark.slow),
+        pytest.param("d", "fifo", 5, marks=pytest.mark.slow),
+        pytest.param("e", "fifo", 6, marks=pytest.mark.slow),
     ],
 )
 def test_only_acyclic_zones_with_single_gateways_order_three_unicasts(letter: str, channel: str, length: int) -> None:

@@ -101,26 +101,26 @@ def test_the_token_carries_the_last_pair_only_under_ks_25c(letter: str, token: o
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_default_reading_orders_and_delivers_three_broadcasts() -> None:
     found = explored(SerialisedBroadcast(), sends=3)
     assert (len(found.states), found.transitions, found.violated) == (15_048, 45_942, {"NoNeedlessDelay": 4})
     assert starving_states(found) == set()
 
 
-@pytest.mark.sweep("ax-468-violated0")
+@pytest.mark.slow("ax-468-violated0")
 @pytest.mark.parametrize(
     ("readings", "states", "violated"),
     [
         ("ax", 468, {"CausalOrder": 7}),
         ("ay", 468, {"CausalOrder": 7}),
-        pytest.param("az", 2252, {"CausalOrder": 8, "NoNeedlessDelay": 5}, marks=pytest.mark.sweep),
+        pytest.param("az", 2252, {"CausalOrder": 8, "NoNeedlessDelay": 5}, marks=pytest.mark.slow),
         ("bx", 444, {"CausalOrder": 9}),
         ("by", 444, {"CausalOrder": 9}),
-        pytest.param("bz", 2140, {"CausalOrder": 10, "NoNeedlessDelay": 5}, marks=pytest.mark.sweep),
+        pytest.param("bz", 2140, {"CausalOrder": 10, "NoNeedlessDelay": 5}, marks=pytest.mark.slow),
         ("cx", 460, {"CausalOrder": 8}),
         ("cy", 436, {}),
-        pytest.param("cz", 1300, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
+        pytest.param("cz", 1300, {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
     ],
 )
 def test_order_needs_the_pair_on_the_token_and_own_broadcasts_counted_in_order(
@@ -138,9 +138,9 @@ def test_order_needs_the_pair_on_the_token_and_own_broadcasts_counted_in_order(
         ("y", 2, "at-send", {"NoNeedlessDelay": 4}),
         ("z", 2, "at-send", {"NoNeedlessDelay": 4}),
         ("z", 3, "at-send", {"NoNeedlessDelay": 4}),
-        pytest.param("y", 3, "at-send", {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
-        pytest.param("y", 2, "network", {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
-        pytest.param("z", 2, "network", {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
+        pytest.param("y", 3, "at-send", {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
+        pytest.param("y", 2, "network", {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
+        pytest.param("z", 2, "network", {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
     ],
 )
 def test_self_addressed_broadcasts_are_ordered_unless_counted_at_the_send(

@@ -82,13 +82,13 @@ def test_the_token_carries_the_vector_under_ks_26b_but_not_ks_26a(letter: str, t
     assert taken == HOLDER._replace(last=kept if letter == "a" else other)
 
 
-@pytest.mark.sweep("a-4599-11703-violated0")
+@pytest.mark.slow("a-4599-11703-violated0")
 @pytest.mark.parametrize(
     ("letter", "states", "transitions", "violated"),
     [
         ("a", 4599, 11_703, {}),
-        pytest.param("b", 5463, 13_989, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
-        pytest.param("c", 7515, 19_155, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
+        pytest.param("b", 5463, 13_989, {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
+        pytest.param("c", 7515, 19_155, {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
     ],
 )
 def test_every_reading_orders_two_multicasts(
@@ -103,15 +103,15 @@ LINE = {"dests": "groups", "groups": (frozenset({1, 2}), frozenset({2, 3}))}
 """Unicasts only between P1 and P2, and between P2 and P3."""
 
 
-@pytest.mark.sweep("a-bounds0-9900-violated0")
+@pytest.mark.slow("a-bounds0-9900-violated0")
 @pytest.mark.parametrize(
     ("letter", "bounds", "states", "violated"),
     [
         ("a", {"dests": "unicast", "sends_per_process": 2}, 9900, {"CausalOrder": 7}),
         pytest.param(
-            "b", {"dests": "unicast", "sends_per_process": 2}, 16_848, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep
+            "b", {"dests": "unicast", "sends_per_process": 2}, 16_848, {"NoNeedlessDelay": 4}, marks=pytest.mark.slow
         ),
-        pytest.param("c", LINE, 8235, {"CausalOrder": 9, "NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
+        pytest.param("c", LINE, 8235, {"CausalOrder": 9, "NoNeedlessDelay": 4}, marks=pytest.mark.slow),
     ],
 )
 def test_only_ks_26b_orders_three_unicasts(
@@ -121,12 +121,12 @@ def test_only_ks_26b_orders_three_unicasts(
     assert (len(found.states), found.violated) == (states, violated)
 
 
-@pytest.mark.sweep("z-at-send-7340-violated2")
+@pytest.mark.slow("z-at-send-7340-violated2")
 @pytest.mark.parametrize(
     ("letter", "self_addressed", "states", "violated"),
     [
-        pytest.param("x", "at-send", 5596, {"CausalOrder": 8}, marks=pytest.mark.sweep),
-        pytest.param("y", "at-send", 5540, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
+        pytest.param("x", "at-send", 5596, {"CausalOrder": 8}, marks=pytest.mark.slow),
+        pytest.param("y", "at-send", 5540, {"NoNeedlessDelay": 4}, marks=pytest.mark.slow),
         ("z", "at-send", 7340, {"NoNeedlessDelay": 4}),
     ],
 )
@@ -139,8 +139,8 @@ def test_self_addressed_messages_are_ordered_unless_delivered_at_the_send(
     assert starving_states(found) == set()
 
 
-@pytest.mark.sweep("y-3124")
-@pytest.mark.parametrize(("letter", "states"), [("y", 3124), pytest.param("z", 2164, marks=pytest.mark.sweep)])
+@pytest.mark.slow("y-3124")
+@pytest.mark.parametrize(("letter", "states"), [("y", 3124), pytest.param("z", 2164, marks=pytest.mark.slow)])
 def test_own_copies_through_the_network_are_ordered_and_delivered(letter: str, states: int) -> None:
     model = SerialisedMulticast(own_copy=letter)
     found = explored(model, processes=2, sends=3, dests="broadcast", self_addressed="network")

@@ -22,7 +22,7 @@ from precede.models.ks_encodings import KSSenderOnce, KSSparse
 from precede.models.sa_mixed import SAMixed
 from precede.models.sa_phases import SAPhases
 
-SEEDS = [1, *(pytest.param(seed, marks=pytest.mark.sweep) for seed in range(2, 21))]
+SEEDS = [1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 21))]
 
 
 @pytest.mark.parametrize("seed", SEEDS)

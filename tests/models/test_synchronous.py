@@ -36,7 +36,7 @@ def test_a_packet_carries_nothing() -> None:
     assert (Synchronous().control_units(packet), Synchronous().control_bytes(packet)) == (0, 0)
 
 
-@pytest.mark.sweep("b-bounds3-2323-violated3")
+@pytest.mark.slow("b-bounds3-2323-violated3")
 @pytest.mark.parametrize(
     ("letter", "bounds", "states", "violated"),
     [

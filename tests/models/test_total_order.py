@@ -18,7 +18,7 @@ def test_senders_deliver_their_own_broadcasts_in_the_common_order(model):
     assert result.holds and not result.properties["TotalOrder"].note
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "states"), [("abcast", 152_709), ("lamport", 121_901)])
 def test_four_processes_agree_on_the_order(model, states):
     result = check(model)

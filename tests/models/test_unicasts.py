@@ -72,7 +72,7 @@ def test_x_7c_sends_the_copies_in_the_order_of_their_messages() -> None:
     assert state.sent == 3
 
 
-@pytest.mark.sweep("KS-fifo")
+@pytest.mark.slow("KS-fifo")
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
 @pytest.mark.parametrize("inner", [RST(), KS(), Jang(), SES(), PRS(), Oracle()], ids=lambda m: type(m).__name__)
 def test_no_algorithm_orders_multicasts_that_are_sent_one_by_one(inner: Model, channel: str) -> None:
@@ -81,7 +81,7 @@ def test_no_algorithm_orders_multicasts_that_are_sent_one_by_one(inner: Model, c
     assert (len(found.states), found.violated) == (493, {"CausalOrder": 4})
 
 
-@pytest.mark.parametrize(("sends", "states"), [(2, 493), pytest.param(3, 9235, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize(("sends", "states"), [(2, 493), pytest.param(3, 9235, marks=pytest.mark.slow)])
 def test_consecutive_unicasts_of_rst_are_its_readings_5b_and_1b(sends: int, states: int) -> None:
     """Under RST-5b each copy counts the earlier copies, and under RST-1b a receiver records only its own."""
     of_readings = explored(RST(copies="b", recorded="b"), processes=3, sends=sends)
@@ -91,20 +91,20 @@ def test_consecutive_unicasts_of_rst_are_its_readings_5b_and_1b(sends: int, stat
     assert unicasts.violated == of_readings.violated == {"CausalOrder": 4}
 
 
-@pytest.mark.sweep("jang")
+@pytest.mark.slow("jang")
 @pytest.mark.parametrize("inner", [RST(), KS(), Jang()], ids=["rst", "ks", "jang"])
 def test_x_7c_delays_copies_by_what_was_delivered_after_the_send(inner: Model) -> None:
     found = explored(InterleavedUnicasts(inner), processes=3, sends=2)
     assert found.violated == {"CausalOrder": 6, "NoNeedlessDelay": 6}
 
 
-@pytest.mark.sweep("model1-1145-violated1")
+@pytest.mark.slow("model1-1145-violated1")
 @pytest.mark.parametrize(
     ("model", "states", "violated"),
     [
         (Unicasts(RST()), 1145, {}),
         (Unicasts(Jang()), 1145, {}),
-        pytest.param(InterleavedUnicasts(RST()), 3271, {"NoNeedlessDelay": 7}, marks=pytest.mark.sweep),
+        pytest.param(InterleavedUnicasts(RST()), 3271, {"NoNeedlessDelay": 7}, marks=pytest.mark.slow),
         (Unicasts(Null()), 1337, {"CausalOrder": 3}),
     ],
 )

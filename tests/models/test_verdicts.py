@@ -104,13 +104,13 @@ def test_each_reading_has_the_expected_states_and_violations(
 @pytest.mark.parametrize(
     "bounds",
     [
-        pytest.param(Bounds(processes=2, sends=4), marks=pytest.mark.sweep),
-        pytest.param(Bounds(processes=4, sends=2), marks=pytest.mark.sweep),
-        pytest.param(Bounds(processes=4, sends=3, dests="unicast"), marks=pytest.mark.sweep),
+        pytest.param(Bounds(processes=2, sends=4), marks=pytest.mark.slow),
+        pytest.param(Bounds(processes=4, sends=2), marks=pytest.mark.slow),
+        pytest.param(Bounds(processes=4, sends=3, dests="unicast"), marks=pytest.mark.slow),
         Bounds(processes=2, sends=4, channel="fifo"),
-        pytest.param(Bounds(processes=3, sends=3, dests="unicast", channel="fifo-delivery"), marks=pytest.mark.sweep),
-        pytest.param(Bounds(processes=2, sends=3, self_addressed="network"), marks=pytest.mark.sweep),
-        pytest.param(Bounds(processes=2, sends=3, self_addressed="at-send"), marks=pytest.mark.sweep),
+        pytest.param(Bounds(processes=3, sends=3, dests="unicast", channel="fifo-delivery"), marks=pytest.mark.slow),
+        pytest.param(Bounds(processes=2, sends=3, self_addressed="network"), marks=pytest.mark.slow),
+        pytest.param(Bounds(processes=2, sends=3, self_addressed="at-send"), marks=pytest.mark.slow),
     ],
     ids=str,
 )
@@ -125,7 +125,7 @@ def test_all_three_deliver_exactly_when_causal_order_allows(bounds: Bounds) -> N
     assert len({(found.states, found.transitions, found.depth) for found in results}) == 1
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "RST-3b-False-network",
     "RST-3d-False-network",
     "RST-3c-True-network",
@@ -144,7 +144,7 @@ def test_rst_is_stuck_when_it_counts_its_own_copy_twice(self_addressed: str, rea
     assert found.violated == ({"Delivery": steps, "NoNeedlessDelay": steps} if twice else {})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 def test_every_step_of_the_paper_runs_and_every_wait_is_entered(model: str) -> None:
     labels = explore_summary(model).labels
@@ -152,7 +152,7 @@ def test_every_step_of_the_paper_runs_and_every_wait_is_entered(model: str) -> N
     assert [bool(count.waited) for label, count in labels.items() if label in ("d1", "RCV(1)", "R1")] == [True]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_every_pruning_step_prunes_except_r8() -> None:
     ks, jang = explore_summary("ks").labels, explore_summary("jang").labels
     pruning = "SND(2) purge,SND(3),SND(5),RCV(3) delete,RCV(4) loop 1 O_M,RCV(4) loop 1 LOG,RCV(4) loop 2,RCV(5)"

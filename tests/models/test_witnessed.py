@@ -27,7 +27,7 @@ from precede.models.witnessed import newest_of_first, newest_up_to, witnessed
 from tests.common.oracles.reference_explorer import explored
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("inner", [RST(), SES()], ids=lambda inner: type(inner).__name__)
 def test_counters_cover_all_required_facts_and_some_redundant_ones(inner: Model) -> None:
     plain, found = explored(inner), explored(witnessed(inner))
@@ -45,7 +45,7 @@ def test_facts_that_a_receiver_does_not_record_are_missing(recorded: str, broken
     assert {name: steps for name, steps in violated.items() if name.startswith("Missing")} == broken
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_rst_asserts_all_that_ks_asserts_and_more() -> None:
     bounds = Bounds(3, 3)
     for name in ("rst", "ses"):

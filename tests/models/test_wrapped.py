@@ -32,7 +32,7 @@ COUNTEREXAMPLE_LENGTHS = {
 """For each wrapper, the violated properties and the lengths of their shortest counterexamples."""
 
 
-@pytest.mark.sweep("any", "per-sender", "blocking", "silent", "interleaved")
+@pytest.mark.slow("any", "per-sender", "blocking", "silent", "interleaved")
 @pytest.mark.parametrize("how", COUNTEREXAMPLE_LENGTHS)
 def test_each_wrapper_violates_the_expected_properties(how: str) -> None:
     loaded = load_model(f"rst@{how}")

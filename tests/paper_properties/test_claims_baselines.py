@@ -58,28 +58,28 @@ def test_the_expected_baseline_claims_are_registered() -> None:
 
 
 HOLDING_CASES: list[Any] = [
-    pytest.param("differential-clocks", DifferentialClocks(), {"sends": 3}, marks=pytest.mark.sweep),
+    pytest.param("differential-clocks", DifferentialClocks(), {"sends": 3}, marks=pytest.mark.slow),
     ("differential-clocks", DifferentialClocks(rebuilt="b"), {"sends": 3, "channel": "unordered"}),
     ("bss-groups", BSSGroups(), {"sends": 3, "dests": "unicast"}),
     ("bss-groups", BSSGroups(), {"sends": 2}),
     pytest.param(
-        "bss-changed", BSSChanged(), {"sends": 3, "dests": "groups", "groups": TRIANGLE}, marks=pytest.mark.sweep
+        "bss-changed", BSSChanged(), {"sends": 3, "dests": "groups", "groups": TRIANGLE}, marks=pytest.mark.slow
     ),
-    pytest.param("bss-changed", BSSChanged(), {"sends": 2}, marks=pytest.mark.sweep),
+    pytest.param("bss-changed", BSSChanged(), {"sends": 2}, marks=pytest.mark.slow),
     ("bss-changed", BSSChanged(since="b"), {"sends": 2, "channel": "unordered"}),
     pytest.param(
-        "birman-joseph", BirmanJoseph(), {"sends": 3, "dests": "unicast", "losses": 1}, marks=pytest.mark.sweep
+        "birman-joseph", BirmanJoseph(), {"sends": 3, "dests": "unicast", "losses": 1}, marks=pytest.mark.slow
     ),
-    pytest.param("birman-joseph", BirmanJoseph(), {"sends": 2, "duplicates": 1}, marks=pytest.mark.sweep),
+    pytest.param("birman-joseph", BirmanJoseph(), {"sends": 2, "duplicates": 1}, marks=pytest.mark.slow),
     ("birman-joseph", BirmanJoseph(carried="c"), {"sends": 3, "dests": "unicast", "channel": "fifo"}),
     ("psync", Psync(), {"sends": 3}),
-    pytest.param("psync-requests", PsyncRequests(), {"sends": 3, "channel": "fifo"}, marks=pytest.mark.sweep),
-    pytest.param("psync-requests", PsyncRequests(), {"sends": 2, "losses": 1}, marks=pytest.mark.sweep),
+    pytest.param("psync-requests", PsyncRequests(), {"sends": 3, "channel": "fifo"}, marks=pytest.mark.slow),
+    pytest.param("psync-requests", PsyncRequests(), {"sends": 2, "losses": 1}, marks=pytest.mark.slow),
 ]
 """Rows of (model name, model, bounds) for which all claims about the model hold."""
 
 
-@pytest.mark.sweep("birman-joseph-BirmanJoseph(carried='c')-{'sends': 3, 'dests': 'unicast', 'channel': 'fifo'}")
+@pytest.mark.slow("birman-joseph-BirmanJoseph(carried='c')-{'sends': 3, 'dests': 'unicast', 'channel': 'fifo'}")
 @pytest.mark.parametrize(("name", "model", "bounds"), HOLDING_CASES, ids=lambda value: str(value))
 def test_the_claims_hold(name: str, model: Model, bounds: dict[str, Any]) -> None:
     results = evaluate_claims(model, explore_cached(model, **bounds), *claims_of(name))
@@ -112,18 +112,18 @@ REFUTED_CASES: list[Any] = [
         BSSChanged(),
         {"sends": 2, "channel": "unordered"},
         {"C-BSS-1": 4, "C-BSS-2-rebuilt": 4},
-        marks=pytest.mark.sweep,
+        marks=pytest.mark.slow,
     ),
     # A packet carries only messages addressed to its receiver (b), or only those not yet sent to it (c).
     ("birman-joseph", BirmanJoseph(carried="b"), {"sends": 2}, {"C-BJ-1": 3}),
     ("birman-joseph", BirmanJoseph(carried="c"), {"sends": 2}, {"C-BJ-1": 3}),
     # A receiver ignores predecessors that are not addressed to it.
-    pytest.param("psync", Psync(subsets="c"), {"sends": 3, "dests": "unicast"}, {"C-PS-1": 5}, marks=pytest.mark.sweep),
+    pytest.param("psync", Psync(subsets="c"), {"sends": 3, "dests": "unicast"}, {"C-PS-1": 5}, marks=pytest.mark.slow),
 ]
 """Rows of (model name, model, bounds, false claims with the lengths of their shortest counterexamples)."""
 
 
-@pytest.mark.sweep("birman-joseph-BirmanJoseph(carried='c')-{'sends': 2}-{'C-BJ-1': 3}")
+@pytest.mark.slow("birman-joseph-BirmanJoseph(carried='c')-{'sends': 2}-{'C-BJ-1': 3}")
 @pytest.mark.parametrize(("name", "model", "bounds", "false"), REFUTED_CASES, ids=lambda value: str(value))
 def test_other_readings_and_channels_refute_the_expected_claims(
     name: str, model: Model, bounds: dict[str, Any], false: dict[str, int]

@@ -69,7 +69,7 @@ def refuted_claims(model: GK, **bounds: Any) -> dict[str, int]:
     return {id.removeprefix("C-GK-"): depth for id, depth in results.items()}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("dests", ["unicast", "broadcast"])
 def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: str) -> None:
     results = evaluate_claims(GK(), explore_cached(GK(), ("sends", 3), ("dests", dests)), *IDS)
@@ -77,7 +77,7 @@ def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: s
     assert all(result.checked > 160 for result in results.values() if result.false_after is None)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("dests", ["unicast", "broadcast"])
 def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vectors(dests: str) -> None:
     """The repair has a price: with the vectors, a packet has more than the 2n^2 counters that SZ claims."""
@@ -88,28 +88,28 @@ def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vector
     ("readings", "others"),
     [
         # Packets carry MCV too, so they no longer have just 2n^2 counters (SZ).
-        pytest.param({"vectors": "b"}, {"SZ": 1}, marks=pytest.mark.sweep),
+        pytest.param({"vectors": "b"}, {"SZ": 1}, marks=pytest.mark.slow),
         # The sender counts a dependent send in PREV, but the receiver does not: the lemmas only fail later.
-        pytest.param({"own_message": "c"}, {"L3": 3, "L3-msg": 4, "L4": 3, "L4-msg": 4}, marks=pytest.mark.sweep),
+        pytest.param({"own_message": "c"}, {"L3": 3, "L3-msg": 4, "L4": 3, "L4-msg": 4}, marks=pytest.mark.slow),
         # The matrices hold sets of message ids instead of counters.
-        pytest.param({"tested": "c"}, {"SZ": 1}, marks=pytest.mark.sweep),
+        pytest.param({"tested": "c"}, {"SZ": 1}, marks=pytest.mark.slow),
         # Each delivery depends on the previous event of its process.
-        pytest.param({"deliveries": "c"}, {}, marks=pytest.mark.sweep),
+        pytest.param({"deliveries": "c"}, {}, marks=pytest.mark.slow),
         # MC grows at every send, so packets wait for messages outside the MC of the definition (FC). Such a
         # message is another sender's, who sends twice: with the delivery and the waiting copy's send, four steps.
-        pytest.param({"precedence": "b"}, {"PR1": 1, "L3-msg": 2, "L4-msg": 2, "FC": 4}, marks=pytest.mark.sweep),
+        pytest.param({"precedence": "b"}, {"PR1": 1, "L3-msg": 2, "L4-msg": 2, "FC": 4}, marks=pytest.mark.slow),
         # A receipt merges PREV before CONC. Their sum then no longer counts the known messages (L2), as the matrix of
         # Raynal, Schiper and Toueg does (RST).
-        pytest.param({"order": "b"}, {"L2": 4, "L2-msg": 5, "RST": 4}, marks=pytest.mark.sweep),
+        pytest.param({"order": "b"}, {"L2": 4, "L2-msg": 5, "RST": 4}, marks=pytest.mark.slow),
         (
             # A send counts its message before it attaches the matrices.
             {"order": "c"},
             {"L2": 2, "L2-msg": 1, "L4-msg": 1, "L4-msg-own": 2, "RST": 2, "RST-msg": 2, "FC": 5},
         ),
         # A receipt counts the message in the receiver's CONC instead of the packet's.
-        pytest.param({"order": "d"}, {"L2": 6, "RST": 6}, marks=pytest.mark.sweep),
+        pytest.param({"order": "d"}, {"L2": 6, "RST": 6}, marks=pytest.mark.slow),
         # A packet waits for the receiver's PREV instead of its own SP.
-        pytest.param({"matrix": "a"}, {}, marks=pytest.mark.sweep),
+        pytest.param({"matrix": "a"}, {}, marks=pytest.mark.slow),
     ],
     ids=str,
 )
@@ -118,7 +118,7 @@ def test_other_readings_refute_the_expected_claims(readings: dict[str, str], oth
     assert refuted_claims(GK(**readings), **UNICAST) == FALSE_IN_FIGURE_3 | others
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "others"),
     [
@@ -134,7 +134,7 @@ def test_sending_both_vectors_does_not_repair_lemmas_3_and_4(readings: dict[str,
     assert refuted_claims(GK(vectors="c", **readings), **UNICAST) == expected
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("letter", "others"),
     [

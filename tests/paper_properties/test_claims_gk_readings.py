@@ -59,7 +59,7 @@ FALSE_CAUSALITY_LEFT = {"FC-pairs-0": 3, "FC-wait-0": 3}
 """GK still orders some independent events, and still makes some messages wait needlessly (GK-20)."""
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("dests", "saved"), [("unicast", 5), ("broadcast", 4)])
 def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: str, saved: int) -> None:
     """`saved` is the length of a shortest run in which GK delivers a copy that RST would delay."""
@@ -71,7 +71,7 @@ def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: s
     assert all(result.checked > 160 for result in results.values() if result.false_after is None)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "others"),
     [
@@ -99,7 +99,7 @@ def test_other_readings_refute_the_expected_claims(readings: dict[str, str], oth
     assert refuted_claims(GK(**readings), sends=3, dests="unicast") == expected
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_where_e1_is_true_at_every_send_no_wait_of_rst_is_saved() -> None:
     """If MCV advances at every send (GK-12b), GK delays every message that RST delays, so FC-rst is not refuted."""
     expected = (
@@ -119,7 +119,7 @@ def distinct_sends(of: StateGraph) -> list[tuple[Any, ...]]:
     return list({tuple(v[name] for name in names): None for v in steps if isinstance(v["event"], Message)})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_mc_has_fewer_falsely_ordered_pairs_than_the_causal_past() -> None:
     """Count the causally ordered but independent pairs of events in MC and in EC, over all sends of three unicasts."""
     pairs = [
@@ -129,7 +129,7 @@ def test_mc_has_fewer_falsely_ordered_pairs_than_the_causal_past() -> None:
     assert (len(pairs), sum(p.MC for p in pairs), sum(p.EC for p in pairs)) == (690, 924, 2052)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_copy_of_three_unicasts_needlessly_waits_for_at_most_one_message() -> None:
     """GK-20b: count the distinct copies of 3 unicasts by the number of messages that they needlessly wait for."""
     model = GK()

@@ -53,19 +53,19 @@ def explore_cached(model: Jang, **bounds: object) -> StateGraph:
     return explored(model, **({"processes": 3, "sends": 2} | bounds))
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_all_but_two_claims_hold_with_three_multicasts() -> None:
     results = evaluate_claims(Jang(), explore_cached(Jang(), sends=3), *IDS)
     assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE_CLAIMS
     assert all(result.checked > 40 for id, result in results.items() if id not in FALSE_CLAIMS)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_all_but_two_claims_hold_with_three_unicasts() -> None:
     assert false_claims(Jang(), explore_cached(Jang(), sends=3, dests="unicast"), *IDS) == FALSE_CLAIMS
 
 
-@pytest.mark.sweep("model10-false10", "model5-false5")
+@pytest.mark.slow("model10-false10", "model5-false5")
 @pytest.mark.parametrize(
     ("model", "false"),
     [
@@ -125,7 +125,7 @@ def test_all_but_two_claims_hold_with_three_unicasts() -> None:
                 NO_FACT_REPLACED_ELSEWHERE,
                 NOTHING_REDUNDANT_STORED,
             },
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         (
             Jang(comparison="d"),
@@ -187,7 +187,7 @@ def test_constraints_are_lost_with_messages_to_oneself(model: Jang, steps: int) 
 
 
 @pytest.mark.parametrize(
-    ("own", "in_state", "in_copy"), [pytest.param("network", 2, 3, marks=pytest.mark.sweep), ("at-send", 2, 3)]
+    ("own", "in_state", "in_copy"), [pytest.param("network", 2, 3, marks=pytest.mark.slow), ("at-send", 2, 3)]
 )
 def test_a_component_has_more_tuples_where_messages_go_to_oneself(own: str, in_state: int, in_copy: int) -> None:
     """The bound of n - 1 tuples for one sender fails after `in_state` steps in CI, and after `in_copy` steps on a

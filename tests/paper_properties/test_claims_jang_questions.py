@@ -58,10 +58,10 @@ def refuted_claims(model: Jang, ids: tuple[str, ...], **bounds: Any) -> dict[str
     return {id.removeprefix("C-J-"): steps for id, steps in results.items()}
 
 
-@pytest.mark.sweep("{'dests': 'unicast'}-{'F3-free': 3}")
+@pytest.mark.slow("{'dests': 'unicast'}-{'F3-free': 3}")
 @pytest.mark.parametrize(
     ("bounds", "wrong"),
-    [pytest.param({}, {"F3-free": 2, "R2-R6": 5}, marks=pytest.mark.sweep), ({"dests": "unicast"}, {"F3-free": 3})],
+    [pytest.param({}, {"F3-free": 2, "R2-R6": 5}, marks=pytest.mark.slow), ({"dests": "unicast"}, {"F3-free": 3})],
     ids=str,
 )
 def test_only_the_expected_claims_are_false(bounds: dict[str, str], wrong: dict[str, int]) -> None:
@@ -90,7 +90,7 @@ def count_removals(model: Jang, **bounds: Any) -> Counter[tuple[str, int | None]
         pytest.param(
             {},
             {"S2": {4: 516}, "R4": {2: 1908}, "R5": {3: 12, 5: 36}, "R6": {3: 744, 4: 24, 5: 228}},
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         ({"dests": "unicast"}, {"S2": {4: 54}, "R4": {2: 330}, "R6": {3: 84}}),
     ],
@@ -105,22 +105,22 @@ def test_each_step_removes_the_expected_types_of_redundant_facts(
     }
 
 
-@pytest.mark.sweep("J-1b")
+@pytest.mark.slow("J-1b")
 @pytest.mark.parametrize(
     ("model", "wrong"),
     [
         # A receipt does not intersect two tuples of one message (no R6).
         (Jang(comparison="b"), {"R2-R8": 4}),
         # A receipt does not delete obsolete tuples (no R5).
-        pytest.param(Jang(comparison="c"), {}, marks=pytest.mark.sweep),
+        pytest.param(Jang(comparison="c"), {}, marks=pytest.mark.slow),
         # A send removes the sender from the tuples, instead of the destination.
         (Jang(struck="b"), {"R2-R6": 4, "R2-R8": 3}),
         # The tuple of a delivered message still names the receiver.
-        pytest.param(Jang(inserted="c"), {"R2-R6": 4}, marks=pytest.mark.sweep),
+        pytest.param(Jang(inserted="c"), {"R2-R6": 4}, marks=pytest.mark.slow),
         # A packet carries the tuple of its own message, and the receiver keeps it.
-        pytest.param(Jang(own_tuple="c"), {"R2-R6": 4}, marks=pytest.mark.sweep),
+        pytest.param(Jang(own_tuple="c"), {"R2-R6": 4}, marks=pytest.mark.slow),
         # All empty tuples are deleted.
-        pytest.param(Jang(empty_tuples="b"), {}, marks=pytest.mark.sweep),
+        pytest.param(Jang(empty_tuples="b"), {}, marks=pytest.mark.slow),
     ],
     ids=["J-9b", "J-9c", "J-1b", "J-10c", "J-2c", "J-7b"],
 )
@@ -147,7 +147,7 @@ def test_counts_and_bytes_of_one_packet() -> None:
     assert core_bytes(COPY) == ByteSizes(free=24, per_tuple=30, per_sender=28)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_total_and_largest_packet_sizes_are_as_recorded() -> None:
     """Pin the sums and maxima of each size measure over the distinct copies in all runs of three multicasts."""
     copies = [values["packet"] for values in copies_of(explore_cached(Jang()))]

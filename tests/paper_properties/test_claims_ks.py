@@ -70,15 +70,15 @@ FALSE_CLAIMS = {"C-KS-IMPL-literal": 2}
 entries". When 1.2 goes to the destinations of 1.1, the entry of 1.1 is deleted."""
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_all_claims_but_the_literal_one_hold_with_three_multicasts() -> None:
     results = evaluate_claims(KS(), explore_cached(KS()), *claims_of("ks"))
     assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE_CLAIMS
     assert all(result.checked > 40 for result in results.values() if result.false_after is None)
 
 
-@pytest.mark.sweep("at-send")
-@pytest.mark.parametrize("self_addressed", [pytest.param("network", marks=pytest.mark.sweep), "at-send"])
+@pytest.mark.slow("at-send")
+@pytest.mark.parametrize("self_addressed", [pytest.param("network", marks=pytest.mark.slow), "at-send"])
 def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_addressed: str) -> None:
     """A fact stops travelling at its "fixed points": the delivery at d, and a later send to d. The paper says that
     these are concurrent. They are not if a process sends itself a second message before it delivers the first."""
@@ -100,7 +100,7 @@ def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_a
                 NO_FACT_REDUNDANT: 5,
                 EXACTLY_REQUIRED_FACTS: 5,
             },
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         pytest.param(
             # All empty entries are deleted, even the newest of a sender (KS-10b).
@@ -118,16 +118,16 @@ def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_a
                 LEAST_SIZE: 4,
                 on_packets(LEAST_SIZE): 5,
             },
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         # No empty entry is deleted (KS-10c).
         pytest.param(
             {"null_entries": "c"},
             {ONLY_NEWEST_IS_EMPTY: 1, on_packets(ONLY_NEWEST_IS_EMPTY): 2, AT_MOST_N_ENTRIES: 3},
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         # LOG starts without the initial empty entry of each sender (KS-10d).
-        pytest.param({"null_entries": "d"}, {NEWEST_CLOCK_NEVER_DECREASES: 1}, marks=pytest.mark.sweep),
+        pytest.param({"null_entries": "d"}, {NEWEST_CLOCK_NEVER_DECREASES: 1}, marks=pytest.mark.slow),
         pytest.param(
             # The copies of a multicast share one O_M, so later ones lack what earlier ones removed (KS-6c).
             {"copies": "c"},
@@ -140,7 +140,7 @@ def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_a
                 CAUSAL_ORDER: 3,
                 NO_SEND_BEFORE_DELIVERY: 4,
             },
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         # A packet carries the entry of its own message (KS-32b).
         (
@@ -162,13 +162,13 @@ def test_other_readings_refute_the_expected_claims(readings: dict[str, str], fal
     assert false_claims(model, explore_cached(model), *false, *surviving) == false
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_literal_statement_needs_all_empty_entries() -> None:
     """Section 4.2 as printed holds only where no empty entry is deleted (KS-10c)."""
     assert false_claims(KS(null_entries="c"), explore_cached(KS(null_entries="c")), *FALSE_CLAIMS) == {}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_removing_the_receiver_from_log_drops_facts_that_a_copy_brings() -> None:
     """Under KS-34b a receiver removes itself from all of LOG, and so forgets its undelivered messages to itself."""
     model = KS(removal="b")
@@ -211,7 +211,7 @@ def test_initial_entries_are_no_messages() -> None:
     assert not holds(NEWEST_MESSAGE_HAS_ENTRY, state=make_state({(1, 1): frozenset()}), past=Past())
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_logs_of_hardware_multicast_are_those_of_ks() -> None:
     """With one packet for all destinations, the same claims hold as for KS. C-KS-V1 adds that the surplus facts on
     the packet are only about those destinations; it fails if all empty entries are deleted."""
@@ -221,7 +221,7 @@ def test_the_logs_of_hardware_multicast_are_those_of_ks() -> None:
     assert false_claims(model, explore_cached(model), "C-KS-V1") == {"C-KS-V1": 5}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("letter", "false"),
     [
@@ -237,7 +237,7 @@ def test_half_of_n_bounds_an_entry_and_not_a_sender(letter: str, false: dict[str
     assert false_claims(model, explore_cached(model), AT_MOST_HALF_NAMED, on_packets(EXACTLY_REQUIRED_FACTS)) == false
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_lookahead_loses_required_facts() -> None:
     """C-KS-V2 says that LOG keeps all required facts. It holds without a lookahead, and fails if the entries of a
     waiting packet are merged into LOG before its delivery."""
@@ -245,7 +245,7 @@ def test_the_lookahead_loses_required_facts() -> None:
         assert false_claims(model, explore_cached(model), "C-KS-V2") == false
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_omitting_repeated_entries_is_safe_only_if_removals_are_announced() -> None:
     """C-KS-V4 says that LOG holds exactly the required facts although packets omit entries sent before. It holds if
     packets list the deleted entries, and fails if they do not (`duplicates="a"`)."""

@@ -55,7 +55,7 @@ def refuted_claims(model: KS, **bounds: object) -> dict[str, int]:
     return {id.removeprefix("C-KS-"): steps for id, steps in results.items()}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_exactly_the_known_false_claims_fail_with_three_multicasts() -> None:
     results = evaluate_claims(KS(), explore_cached(KS()), *IDS)
     wrong = {id.removeprefix("C-KS-"): r.false_after for id, r in results.items() if r.false_after is not None}
@@ -63,7 +63,7 @@ def test_exactly_the_known_false_claims_fail_with_three_multicasts() -> None:
     assert all(result.checked > 200 for result in results.values() if result.false_after is None)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("readings", "others"),
     [
@@ -104,7 +104,7 @@ class NewerLoses(KS):
         return after._replace(LOG=frozenset(LOG.items())), packets
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_an_algorithm_in_which_the_newer_loses_d_does_not_keep_the_order() -> None:
     assert explored(NewerLoses()).violated["CausalOrder"] == 5
 

@@ -74,7 +74,7 @@ def step_arguments(model: SA, before: Any, event: Any, after: Any) -> list[tuple
     return [("model", model), ("process", after.i), ("before", before), ("event", event), ("after", after)]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("K", [0, 2])
 def test_the_claims_hold_with_three_multicasts(K: int) -> None:
     """The default threshold, n + 1, causes no extra messages among three processes; K = 2 does."""
@@ -84,7 +84,7 @@ def test_the_claims_hold_with_three_multicasts(K: int) -> None:
     assert K == 0 or refuted_by_extra_messages(SA(K=K), explore_cached(SA(K=K))) == set()
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_claims_hold_with_four_unicasts() -> None:
     assert false_claims(SA(K=2), explore_cached(SA(K=2), **UNICASTS), *IDS) == {}
 
@@ -93,20 +93,20 @@ def test_the_claims_hold_with_four_unicasts() -> None:
     ("readings", "false"),
     [
         # The limit of K entries cannot be met, neither on packets (SZ) nor in M (SZ-state).
-        pytest.param({"K": 1}, {"C-SA-SZ": 2, "C-SA-SZ-state": 1}, marks=pytest.mark.sweep),
+        pytest.param({"K": 1}, {"C-SA-SZ": 2, "C-SA-SZ-state": 1}, marks=pytest.mark.slow),
         # A packet gets M after its destination's column is reset, so constraints are lost (L2, L3-sent).
-        pytest.param({"K": 2, "attached": "b"}, {"C-SA-L2": 3, "C-SA-L3-sent": 3}, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "attached": "b"}, {"C-SA-L2": 3, "C-SA-L3-sent": 3}, marks=pytest.mark.slow),
         # A packet gets M after its own message is counted, so it waits for itself (ACC).
         ({"K": 2, "attached": "c"}, {"C-SA-ACC": 1}),
         # The limit is checked only after deliveries (b), only after sends (c), or just before sends (d).
-        pytest.param({"K": 2, "checked": "b"}, {"C-SA-SZ-state": 4}, marks=pytest.mark.sweep),
-        pytest.param({"K": 2, "checked": "c"}, {"C-SA-SZ": 4, "C-SA-SZ-state": 3}, marks=pytest.mark.sweep),
-        pytest.param({"K": 2, "checked": "d"}, {"C-SA-SZ-state": 3}, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "checked": "b"}, {"C-SA-SZ-state": 4}, marks=pytest.mark.slow),
+        pytest.param({"K": 2, "checked": "c"}, {"C-SA-SZ": 4, "C-SA-SZ-state": 3}, marks=pytest.mark.slow),
+        pytest.param({"K": 2, "checked": "d"}, {"C-SA-SZ-state": 3}, marks=pytest.mark.slow),
         # M does not count extra messages, so the constraints that they take away are lost (L2, L3).
-        pytest.param({"K": 2, "extras_counted": "b"}, {"C-SA-L2": 4, "C-SA-L3": 4}, marks=pytest.mark.sweep),
-        pytest.param({"K": 2, "extras_counted": "d"}, {"C-SA-L2": 4, "C-SA-L3": 4}, marks=pytest.mark.sweep),
+        pytest.param({"K": 2, "extras_counted": "b"}, {"C-SA-L2": 4, "C-SA-L3": 4}, marks=pytest.mark.slow),
+        pytest.param({"K": 2, "extras_counted": "d"}, {"C-SA-L2": 4, "C-SA-L3": 4}, marks=pytest.mark.slow),
         # An extra message carries all of M, so more than n counts (SZ-extra).
-        pytest.param({"K": 3, "carried": "b"}, {"C-SA-SZ-extra": 5}, marks=pytest.mark.sweep),
+        pytest.param({"K": 3, "carried": "b"}, {"C-SA-SZ-extra": 5}, marks=pytest.mark.slow),
     ],
     ids=str,
 )
@@ -115,12 +115,12 @@ def test_other_readings_refute_the_expected_claims(readings: dict[str, Any], fal
     assert false_claims(SA(**readings), explore_cached(SA(**readings)), *IDS) == false
 
 
-@pytest.mark.sweep("{'extras_counted': 'c'}-{'C-SA-P5'}")
+@pytest.mark.slow("{'extras_counted': 'c'}-{'C-SA-P5'}")
 @pytest.mark.parametrize(
     ("readings", "false"),
     [
         ({"extras_counted": "c"}, {"C-SA-P5"}),
-        pytest.param({"carried": "b"}, {"C-SA-L3-extra"}, marks=pytest.mark.sweep),
+        pytest.param({"carried": "b"}, {"C-SA-L3-extra"}, marks=pytest.mark.slow),
     ],
     ids=str,
 )
@@ -133,7 +133,7 @@ def test_other_readings_refute_claims_at_the_receipt_of_extra_messages(
     assert refuted_by_extra_messages(model, explore_cached(model)) == false
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_self_addressed_messages_in_the_network_refute_three_claims() -> None:
     """After a message to itself, a process has an entry in its own column (COL). A delivery zeroes that column and
     so loses a constraint (L2), and DELIV can fall behind the position of a delivered message (P5-user)."""
@@ -168,7 +168,7 @@ def test_proposition_1_and_the_pigeonhole_fail_when_columns_are_misread(monkeypa
     assert not holds("C-SA-P1", before=before, after=after)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_n_entries_are_enough_for_a_column_with_two() -> None:
     """A process's own column is zero, so n entries share n - 1 columns, and one column has two."""
     matrices = {local.state.M for state in explore_cached(SA(K=9)).states for local in state.locals}
@@ -176,7 +176,7 @@ def test_n_entries_are_enough_for_a_column_with_two() -> None:
     assert all(max(nonzero(column(M, j)) for j in (1, 2, 3)) == 2 for M in matrices if entries(M) >= 3)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_in_rst_the_own_column_is_deliv() -> None:
     assert false_claims(RST(), explore_cached(RST()), "C-SA-COL-rst") == {}
     zero = ((0, 0), (0, 0))

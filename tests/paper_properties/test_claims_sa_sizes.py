@@ -33,7 +33,7 @@ def explore_cached(model: SA, **bounds: Any) -> StateGraph:
     return explored(model, **({"processes": 3, "sends": 3} | bounds))
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("K", [0, 2])
 def test_all_encodings_are_linear_at_three_processes(K: int) -> None:
     results = evaluate_claims(SA(K=K), explore_cached(SA(K=K)), *SIZES)
@@ -77,7 +77,7 @@ def test_a_bitmap_beats_triples_for_one_entry_only_up_to_five_processes(n: int, 
     assert holds("C-SA-19-grouped-least", packet=packet)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_merge_brings_back_what_a_send_has_zeroed() -> None:
     """A send zeroes a column, but a packet that still carries the old constraint restores it when it is merged. That
     refutes C-SA-back: a zero cell becomes non-zero only for a message that was not known before."""

@@ -64,13 +64,13 @@ def scenario_verdict(id):
     return model_check(Problem(calls, bounds, properties, scenario=script)).verdict
 
 
-@pytest.mark.sweep("BJ-1c")
+@pytest.mark.slow("BJ-1c")
 @pytest.mark.parametrize("id", QUICK)
 def test_exploring_the_scenario_finds_the_violation_again(id):
     assert scenario_verdict(id) == "violated"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("id", [id for id in REPLAYABLE if id not in QUICK])
 def test_exploring_every_other_scenario_finds_its_violation_again(id):
     assert scenario_verdict(id) == "violated"

@@ -101,7 +101,7 @@ def test_a_scenario_is_found_from_wherever_precede_is_called(tmp_path, monkeypat
     assert found.carried[0].result.bound.startswith("scenario chain_of_three: ")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 def test_tlc_evidence_runs_an_entry_of_the_manifest():
     """The manifest, tla/manifest.toml, lists named TLC runs."""
@@ -117,7 +117,7 @@ def test_without_java_tlc_decides_nothing(monkeypatch):
     assert "Java" in found.carried[0].result.stopped
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_study_is_simulated_and_its_claims_evaluated():
     """This test takes about two minutes and uses Spark."""
     row = make_row("study jang --scale 0.001 --seeds 2", {"C-J-F1": "holds", "C-J-F6": "open"})

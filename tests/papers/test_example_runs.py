@@ -119,7 +119,7 @@ def test_in_jang_figure_1_p_k_deletes_m1_in_the_stated_step(kind, step):
     assert not any(name == "m1" for name, _ in stored[step])
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in EXAMPLES if name != "ks-figure-1"])
 def test_every_run_of_a_scenario_is_ordered_and_carries_exactly_the_required_facts(name):
     example = EXAMPLES[name]
@@ -134,7 +134,7 @@ def pages(tmp_path_factory):
     return folder
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_a_page_plays_its_run_and_links_each_statement_to_its_step(browser, pages, name, monkeypatch):
     example = EXAMPLES[name]

@@ -31,14 +31,14 @@ def find_differences(family: str) -> list[tuple[str, str, str, str]]:
 
 
 class TestClaims:
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_of_kshemkalyani_and_singhal(self):
         assert find_differences("C-KS") == []
 
     def test_of_jang_and_others(self):
         assert find_differences("C-J") == []
 
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_of_gambhire_and_kshemkalyani(self):
         assert find_differences("C-GK") == []
 
@@ -50,36 +50,36 @@ class TestClaims:
 
 
 class TestReadingsOfKshemkalyaniAndSinghal:
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_quick(self):
         assert find_differences("KS") == []
 
 
 class TestReadingsOfJang:
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_quick(self):
         assert find_differences("J") == []
 
 
 class TestReadingsOfGambhireAndKshemkalyani:
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_quick(self):
         assert find_differences("GK") == []
 
 
 class TestReadingsOfSanchezAndAlvarez:
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_quick(self):
         assert find_differences("SA") == []
 
 
 class TestReadingsOfSeveral:
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_quick(self):
         assert find_differences("X") == []
 
 
 class TestReadingsOfTheBaselines:
-    @pytest.mark.sweep
+    @pytest.mark.slow
     def test_quick(self):
         assert find_differences("") == []

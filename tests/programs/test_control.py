@@ -23,7 +23,7 @@ from tests.common.fixtures.example_nodes import EXAMPLES, node, on_receive
 CASES = Path(__file__).parents[1] / "cases" / "programs"
 PYTHON = shlex.quote(sys.executable)
 ADAPTER = f"{PYTHON} maelstrom.py"
-sweep = pytest.mark.sweep
+sweep = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)

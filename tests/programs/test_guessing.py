@@ -43,12 +43,12 @@ def count_sequences(result):
     ("changes", "options"),
     [
         ((), {}),
-        pytest.param((NO_STATE,), {}, marks=pytest.mark.sweep),
-        pytest.param((), {"duplicate": 1, "sends": 1, "processes": 3}, marks=pytest.mark.sweep),
-        pytest.param((), {"lose": 1}, marks=pytest.mark.sweep),
-        pytest.param((), {"crash": 1}, marks=pytest.mark.sweep),
-        pytest.param((), {"channel": "fifo"}, marks=pytest.mark.sweep),
-        pytest.param(at_fifth_ack("import random; random.random()"), {}, marks=pytest.mark.sweep),
+        pytest.param((NO_STATE,), {}, marks=pytest.mark.slow),
+        pytest.param((), {"duplicate": 1, "sends": 1, "processes": 3}, marks=pytest.mark.slow),
+        pytest.param((), {"lose": 1}, marks=pytest.mark.slow),
+        pytest.param((), {"crash": 1}, marks=pytest.mark.slow),
+        pytest.param((), {"channel": "fifo"}, marks=pytest.mark.slow),
+        pytest.param(at_fifth_ack("import random; random.random()"), {}, marks=pytest.mark.slow),
     ],
 )
 def test_the_program_is_tested_on_the_input_sequences_of_the_full_search(changes, options):
@@ -61,7 +61,7 @@ def test_the_program_is_tested_on_the_input_sequences_of_the_full_search(changes
         assert count_sequences(reduced) == count_sequences(full)
 
 
-@pytest.mark.parametrize("more", [(), pytest.param((NO_STATE,), marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("more", [(), pytest.param((NO_STATE,), marks=pytest.mark.slow)])
 def test_a_bug_behind_equal_states_is_found_with_a_shortest_run(more):
     command = resending(*at_fifth_ack('answer["delivered"] = ["%d.1" % (me + 1)]'), *more)
     options = BOUNDS | {"self": "network", "property": ["Integrity"]}
@@ -70,7 +70,7 @@ def test_a_bug_behind_equal_states_is_found_with_a_shortest_run(more):
     assert reduced.properties[0].trace_length == full.properties[0].trace_length
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("statement", ["1 / 0", 'answer = {"error": "too many"}'])
 def test_a_failure_behind_equal_states_is_reported_with_its_run(statement):
     with pytest.raises(ProgramError) as raised:
@@ -78,7 +78,7 @@ def test_a_failure_behind_equal_states_is_reported_with_its_run(statement):
     assert raised.value.report.result.reduced and raised.value.report.result.properties[0].trace_length == 14
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_clock_that_is_read_behind_equal_states_ends_the_guessing():
     with pytest.warns(UserWarning, match="multiply a program's runs"):
         result = check(program=resending(*at_fifth_ack("import time; time.time()")), **BOUNDS).result
@@ -91,7 +91,7 @@ def on_impossible_ack(statement):
     return COUNT_ACKS, (PRINT, f"{count}    if acks > sent: {statement}\n{PRINT}")
 
 
-@pytest.mark.parametrize("statement", ['answer["delivered"] = ["2.9"]', pytest.param("1 / 0", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("statement", ['answer["delivered"] = ["2.9"]', pytest.param("1 / 0", marks=pytest.mark.slow)])
 def test_what_a_program_does_on_inputs_that_no_run_has_is_no_error(statement):
     result = check(program=resending(*on_impossible_ack(statement)), **BOUNDS).result
     assert result.verdict == "holds" and result.reduced

@@ -10,7 +10,7 @@ import pytest
 from precede import check
 
 PACKAGES = ("@automerge/automerge@3.5.0", "@collabs/collabs@0.13.4", "causaltrack@0.4.1")
-pytestmark = [pytest.mark.sweep, pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")]
+pytestmark = [pytest.mark.external, pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")]
 
 
 @pytest.fixture(scope="module")

@@ -30,7 +30,7 @@ def test_both_engines_make_the_same_number_of_calls_to_a_correct_node(engine, mo
     assert result.holds and "answered 705 distinct sequences" in result.notes[-1]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("merge_states", [False, True])
 def test_the_correct_node_holds_for_five_broadcasts(merge_states):
     assert check(program=node(), sends=5, merge_states=merge_states).holds
@@ -151,7 +151,7 @@ for got in map(json.loads, sys.stdin):
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_flooding_maelstrom_node_is_causal_on_fifo_channels_only():
     Path("flood.py").write_text(MAELSTROM)
     command = f"{node(example='maelstrom.py')} {PYTHON} flood.py".replace(" -S", "")  # -S would shut out the control
@@ -163,8 +163,10 @@ def test_a_flooding_maelstrom_node_is_causal_on_fifo_channels_only():
     ("example", "build", "command", "bug"),
     [
         ("node.js", "node --check", "node node.js", ("t <= clock[k]", "true")),
-        pytest.param("Node.java", "javac", "java Node", ("body.clock[k] <= clock[k]", "true"), marks=pytest.mark.sweep),
-        pytest.param("node.go", "go build", "./node", ("t > clock[k]", "t < 0"), marks=pytest.mark.sweep),
+        pytest.param(
+            "Node.java", "javac", "java Node", ("body.clock[k] <= clock[k]", "true"), marks=pytest.mark.external
+        ),
+        pytest.param("node.go", "go build", "./node", ("t > clock[k]", "t < 0"), marks=pytest.mark.external),
     ],
     ids=["javascript", "java", "go"],
 )

@@ -87,18 +87,18 @@ def model_runs(calls, bounds, steps):
 @pytest.mark.parametrize(
     ("model", "readings", "settings", "bounds", "steps"),
     [
-        pytest.param("rst", (), (), {"dests": "multicast"}, 3, marks=pytest.mark.sweep),
+        pytest.param("rst", (), (), {"dests": "multicast"}, 3, marks=pytest.mark.slow),
         ("rst", (), (), {"dests": "unicast", "processes": 2, "sends": 4}, 5),
-        pytest.param("ks", (), (), {"dests": "broadcast"}, 4, marks=pytest.mark.sweep),
-        pytest.param("ks", ("KS-6c",), (), {"dests": "multicast"}, 3, marks=pytest.mark.sweep),
-        pytest.param("jang", (), (), {"dests": "broadcast", "channel": "fifo"}, 4, marks=pytest.mark.sweep),
-        pytest.param("gk", (), (), {"dests": "unicast", "channel": "fifo"}, 3, marks=pytest.mark.sweep),
-        pytest.param("gk", ("GK-9b",), (), {"dests": "broadcast"}, 3, marks=pytest.mark.sweep),
-        pytest.param("sa", (), ("K=1",), {"dests": "broadcast", "channel": "fifo"}, 4, marks=pytest.mark.sweep),
+        pytest.param("ks", (), (), {"dests": "broadcast"}, 4, marks=pytest.mark.slow),
+        pytest.param("ks", ("KS-6c",), (), {"dests": "multicast"}, 3, marks=pytest.mark.slow),
+        pytest.param("jang", (), (), {"dests": "broadcast", "channel": "fifo"}, 4, marks=pytest.mark.slow),
+        pytest.param("gk", (), (), {"dests": "unicast", "channel": "fifo"}, 3, marks=pytest.mark.slow),
+        pytest.param("gk", ("GK-9b",), (), {"dests": "broadcast"}, 3, marks=pytest.mark.slow),
+        pytest.param("sa", (), ("K=1",), {"dests": "broadcast", "channel": "fifo"}, 4, marks=pytest.mark.slow),
         pytest.param(
-            "sa", ("SA-4d",), ("K=1",), {"dests": "unicast", "channel": "fifo-delivery"}, 4, marks=pytest.mark.sweep
+            "sa", ("SA-4d",), ("K=1",), {"dests": "unicast", "channel": "fifo-delivery"}, 4, marks=pytest.mark.slow
         ),
-        pytest.param("sa", ("SA-4b",), ("K=1",), {"dests": "broadcast"}, 4, marks=pytest.mark.sweep),
+        pytest.param("sa", ("SA-4b",), ("K=1",), {"dests": "broadcast"}, 4, marks=pytest.mark.slow),
     ],
 )
 def test_the_encoding_has_each_computation_of_the_model_exactly_once(
@@ -146,7 +146,7 @@ CASES = [
 """Rows of (model, readings, parameter settings, bounds, number of steps)."""
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "gk-readings18-settings18-bounds18-5",
     "gk-readings19-settings19-bounds19-6",
     "gk-readings20-settings20-bounds20-6",
@@ -183,7 +183,7 @@ def test_bmc_and_explicit_search_find_equally_short_counterexamples(model, readi
             assert len(build_counterexample(calls, bounds, one).schedule) == one.steps
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_uncounted_extra_messages_of_sa_violate_causal_order():
     calls, bounds, algorithm = build_case("sa", ("SA-6b",), ("K=1",), sends=4, dests="unicast")
     witness = build_counterexample(calls, bounds, run_bmc(calls, bounds, algorithm, 7, ["CausalOrder"])["CausalOrder"])

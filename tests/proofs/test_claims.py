@@ -76,13 +76,13 @@ def test_the_refuted_claims_are_exactly_the_listed_ones():
     assert FALSE_AS_PRINTED.split() == [claim.id for claim in THEOREMS if claim.refutation]
 
 
-@pytest.mark.sweep("C-J-R3", "C-B-1-RST", "C-KS-T4", "C-B-1-BSS")
+@pytest.mark.slow("C-J-R3", "C-B-1-RST", "C-KS-T4", "C-B-1-BSS")
 @pytest.mark.parametrize("id", sweep_except([claim.id for claim in THEOREMS], is_quick))
 def test_a_claim_is_proved_or_refuted(id):
     assert_proved_or_refuted(id, SEEDS[:1])
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("id", sweep_except([claim.id for claim in THEOREMS], is_quick))
 def test_a_claim_is_proved_or_refuted_with_three_seeds(id):
     assert len(SEEDS) == 3
@@ -94,7 +94,7 @@ def assert_proved_or_refuted(id, seeds):
     assert (found.verdict, found.unproved) == ("refuted" if id in REFUTED else "proved", ())
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("id", REFUTED_BY_RUN)
 def test_a_refutation_is_a_run_of_the_python_model(id, capsys, tmp_path):
     """The model checker reports a violation (exit code 11 or 12) of the stated length, and its trace replays."""
@@ -146,7 +146,7 @@ def test_a_refuted_claim_stays_open_if_its_repair_is_not_proved():
     assert (found.verdict, found.unproved) == ("open", ("the repaired statement",))
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_lookahead_is_refuted_in_each_of_its_four_forms():
     """KS-3a to KS-3d are four ways to merge a waiting packet's log entries before its delivery."""
     names = [condition.name for condition in claim_of("C-KS-V2").refutation.conditions()]
@@ -166,7 +166,7 @@ def test_the_theory_of_pasts_is_inductive_for_sends():
         assert decide(Condition(name, (*given, *known, pasts.may_send(i, M)), formula)).verdict == "proved"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_command_prints_a_table_and_refuses_an_unknown_id(capsys):
     assert run(["prove", "c-ks-l1", "--seeds", "1"]) == 0
     assert "C-KS-L1   Kshemkalyani, Singhal 1998, Lemma 1   proved" in capsys.readouterr().out

@@ -32,7 +32,7 @@ MAPPING = StepMapping(
 BOUNDS = Bounds(processes=3, sends=5, dests="broadcast"), Bounds(processes=4, sends=4, dests="broadcast")
 
 
-@pytest.mark.sweep("processes=4, sends=4, dests=broadcast")
+@pytest.mark.fuzz("processes=4, sends=4, dests=broadcast")
 @pytest.mark.parametrize("bounds", BOUNDS)
 def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 25))

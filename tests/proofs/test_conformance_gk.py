@@ -76,10 +76,10 @@ SMALL = {
     Bounds(processes=3, sends=3, channel="fifo", dests="unicast"): (948, 1590),
 }
 """The bounds for exhaustive runs, each with the expected numbers of distinct sends and receives."""
-LARGER = [pytest.param(bounds, marks=pytest.mark.sweep) if bounds.dests == "unicast" else bounds for bounds in SMALL]
+LARGER = [pytest.param(bounds, marks=pytest.mark.slow) if bounds.dests == "unicast" else bounds for bounds in SMALL]
 
 
-@pytest.mark.sweep(
+@pytest.mark.fuzz(
     "processes=4, sends=4, channel=fifo",
     "processes=3, sends=9, channel=fifo",
 )
@@ -89,7 +89,7 @@ def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
-@pytest.mark.sweep("processes=3, sends=2, channel=fifo")
+@pytest.mark.slow("processes=3, sends=2, channel=fifo")
 @pytest.mark.parametrize("bounds", LARGER)
 def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
     difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))

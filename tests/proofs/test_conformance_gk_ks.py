@@ -51,13 +51,13 @@ MAPPING = StepMapping(
 BOUNDS = Bounds(processes=3, sends=6, channel="fifo")
 
 
-@pytest.mark.parametrize("runs", [6, pytest.param(150, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("runs", [6, pytest.param(150, marks=pytest.mark.fuzz)])
 def test_the_system_conforms_to_the_model_on_random_runs(runs):
     difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, BOUNDS), runs))
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > runs
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("label", gk_ks.LABELS)
 def test_omitting_a_pseudo_code_step_is_detected(label):
     assert (

@@ -68,7 +68,7 @@ REDUNDANT_STEPS = ("R8",)
 
 @pytest.mark.parametrize(
     "bounds",
-    [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4), pytest.param(LONG, marks=pytest.mark.sweep)],
+    [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4), pytest.param(LONG, marks=pytest.mark.fuzz)],
     ids=str,
 )
 def test_the_system_conforms_to_the_model_on_random_runs(bounds):
@@ -76,14 +76,14 @@ def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
-@pytest.mark.sweep("processes=3, sends=3, dests=unicast")
+@pytest.mark.slow("processes=3, sends=3, dests=unicast")
 @pytest.mark.parametrize("bounds", SMALL_BOUNDS)
 def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
     difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
     assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
 
 
-@pytest.mark.sweep("R5 CI_m")
+@pytest.mark.slow("R5 CI_m")
 @pytest.mark.parametrize("label", [label for label in jang.LABELS if label not in REDUNDANT_STEPS])
 def test_omitting_a_pseudo_code_step_is_detected(label):
     moves = random_moves(initial_run(MAPPING.model, LONG), 15)

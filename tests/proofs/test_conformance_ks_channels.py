@@ -136,7 +136,7 @@ def test_the_system_conforms_to_the_model_on_random_runs(name):
     assert difference is None and compared >= 100
 
 
-@pytest.mark.sweep("differences-changed")
+@pytest.mark.slow("differences-changed")
 @pytest.mark.parametrize(
     ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
 )

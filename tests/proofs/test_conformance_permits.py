@@ -85,14 +85,14 @@ MAPPINGS = {
 }
 
 
-@pytest.mark.parametrize("runs", [2, pytest.param(30, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("runs", [2, pytest.param(30, marks=pytest.mark.fuzz)])
 @pytest.mark.parametrize("name", MAPPINGS)
 def test_the_system_conforms_to_the_model_on_random_runs(name, runs):
     difference, compared = first_difference(*MAPPINGS[name], runs)
     assert difference is None and compared >= 15 * runs
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "label"),
     [

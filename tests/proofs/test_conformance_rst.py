@@ -41,7 +41,7 @@ MAPPING = StepMapping(
 
 @pytest.mark.parametrize(
     "bounds",
-    [Bounds(processes=3, sends=5), pytest.param(Bounds(processes=4, sends=4), marks=pytest.mark.sweep)],
+    [Bounds(processes=3, sends=5), pytest.param(Bounds(processes=4, sends=4), marks=pytest.mark.fuzz)],
     ids=str,
 )
 def test_the_system_conforms_to_the_model_on_random_runs(bounds):
@@ -49,7 +49,7 @@ def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
-@pytest.mark.sweep("processes=3, sends=3, dests=unicast")
+@pytest.mark.slow("processes=3, sends=3, dests=unicast")
 @pytest.mark.parametrize("bounds", SMALL_BOUNDS)
 def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
     difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))

@@ -275,7 +275,7 @@ def initial_sa_run(bounds, settings=()):
     return initial_run("sa", bounds, settings, RecordingRun)
 
 
-@pytest.mark.sweep("('K=2',)-processes=4, sends=6")
+@pytest.mark.fuzz("('K=2',)-processes=4, sends=6")
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4), LONG])
 @pytest.mark.parametrize("settings", [(), ("K=4",), ("K=2",)], ids=str)
 def test_the_system_conforms_to_the_model_on_random_runs(bounds, settings):
@@ -291,7 +291,7 @@ SMALL = {
 """With K=1: the numbers of distinct sends, receives, extra sends and extra receives."""
 
 
-@pytest.mark.sweep("processes=3, sends=3, dests=unicast")
+@pytest.mark.slow("processes=3, sends=3, dests=unicast")
 @pytest.mark.parametrize("bounds", SMALL)
 def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
     difference, seen = first_difference(all_moves(initial_sa_run(bounds, ("K=1",))), SYSTEM)

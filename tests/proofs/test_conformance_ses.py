@@ -66,7 +66,7 @@ def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
-@pytest.mark.sweep("processes=3, sends=3, dests=unicast")
+@pytest.mark.slow("processes=3, sends=3, dests=unicast")
 @pytest.mark.parametrize("bounds", SMALL_BOUNDS)
 def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
     difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))

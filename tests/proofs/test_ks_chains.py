@@ -140,7 +140,7 @@ def is_overtaken(n, firsts, m, d, missing=()):
     return KS().receive(run.states[d], last) is not None
 
 
-@pytest.mark.parametrize("n", [4, pytest.param(5, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("n", [4, pytest.param(5, marks=pytest.mark.slow)])
 def test_without_any_one_fact_a_chain_of_three_is_violated(n):
     firsts = chain_destinations(n)
     possible_facts = [(m, d) for m, to in firsts.items() for d in to if d != X]
@@ -188,7 +188,7 @@ def are_all_proved(conditions):
     return all(decide(condition, seconds=3).verdict == "proved" for condition in conditions)
 
 
-@pytest.mark.parametrize("part", [pytest.param("collected", marks=pytest.mark.sweep), "all_sent"])
+@pytest.mark.parametrize("part", [pytest.param("collected", marks=pytest.mark.slow), "all_sent"])
 def test_the_induction_fails_without_a_part_of_the_scenario(part, monkeypatch):
     monkeypatch.setattr(ks_chains, part, lambda s: z3.BoolVal(True))
     assert not are_all_proved(ks_chains.INDUCTION.conditions())
@@ -211,16 +211,16 @@ def condition_of(name):
     ("name", "left_out"),
     [
         ("T8: what y must know", AFTER_LINK[-1]),
-        pytest.param("T8: what the copy to d names", is_truthful(ks_chains.M), marks=pytest.mark.sweep),
+        pytest.param("T8: what the copy to d names", is_truthful(ks_chains.M), marks=pytest.mark.slow),
         pytest.param(
             "T8: what the copy to d names",
             ks_chains.carries_required(ks_chains.M),
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         pytest.param(
             "T8: what the copy to d names",
             ks_chains.S.pasts.may_send(ks_chains.Y, ks_chains.M),
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
         ("T8: different facts, different links", ks_chains.DETERMINED[0]),
         ("T8: different facts, different links", ks_chains.DETERMINED[1]),
@@ -306,7 +306,7 @@ MAPPING = StepMapping(
 
 @pytest.mark.parametrize(
     "bounds",
-    [Bounds(processes=3, sends=5), pytest.param(Bounds(processes=4, sends=4), marks=pytest.mark.sweep)],
+    [Bounds(processes=3, sends=5), pytest.param(Bounds(processes=4, sends=4), marks=pytest.mark.fuzz)],
     ids=str,
 )
 def test_lemma_8_conforms_on_random_runs(bounds):
@@ -314,7 +314,7 @@ def test_lemma_8_conforms_on_random_runs(bounds):
     assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
 
 
-@pytest.mark.sweep("processes=3, sends=3, dests=unicast")
+@pytest.mark.slow("processes=3, sends=3, dests=unicast")
 @pytest.mark.parametrize("bounds", SMALL_BOUNDS)
 def test_lemma_8_conforms_on_all_small_runs(bounds):
     difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))

@@ -71,20 +71,20 @@ def test_the_conditions_of_a_correct_proof_have_no_counterexample():
     assert not has_counterexample(claim_of("C-B-1-BSS").all_conditions(), ATTEMPTS[:1])
 
 
-@pytest.mark.sweep("H-COVER-copies", "C-B-1-RST-s2", "C-KS-SC-ACKS-s2")
+@pytest.mark.slow("H-COVER-copies", "C-B-1-RST-s2", "C-KS-SC-ACKS-s2")
 @pytest.mark.parametrize(("id", "label"), REFUTED_OMISSIONS)
 def test_omitting_a_step_of_the_algorithm_gives_a_counterexample(id, label):
     assert is_omission_refuted(claim_of(id), label)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("id", "label"), [one for one in OMISSIONS if one not in REFUTED_OMISSIONS])
 def test_omitting_any_other_step_leaves_a_condition_unproved(id, label):
     conditions = claim_of(id).all_conditions(Steps(frozenset({label})))
     assert any(decide(condition, seconds=2).verdict != "proved" for condition in conditions)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("id", "label"), [(claim.id, label) for claim in THEOREMS for label in claim.steps])
 def test_every_claim_needs_every_step_that_it_names(id, label):
     conditions = claim_of(id).all_conditions(Steps(frozenset({label})))
@@ -97,14 +97,14 @@ def test_a_mutated_transition_has_a_counterexample(system, number):
     assert is_mutant_refuted(mutant_from_edit(system, old, new)), (old, new)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("system", EQUIVALENT)
 def test_an_equivalent_mutant_breaks_nothing(system):
     for old, new, _ in EQUIVALENT[system]:
         assert check_mutant(mutant_from_edit(system, old, new)).kind == "survives", (old, new)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("system", SURVEYED)
 def test_only_the_known_generated_mutants_survive(system):
     """A mutant also counts as a survivor if only a non-vacuity check (kind "witness") catches it."""

@@ -44,7 +44,7 @@ OMISSIONS = [(claim, label) for file in FILES for claim in file.THEOREMS[1:] for
 """Pairs (claim, step) for all but the first claim of each file, which test_mutations.py covers."""
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "C-B-5-s1",
     "C-B-5-s2",
     "C-B-5-d1",
@@ -73,7 +73,7 @@ COSTS = {
 at most one unit per process."""
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "ks-broadcast", "serialised-broadcast", "serialised-multicast", "mattern-fuenfrocken", "centralised", "psync"
 )
 @pytest.mark.parametrize("name", COSTS)

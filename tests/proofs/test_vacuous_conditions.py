@@ -51,13 +51,13 @@ def test_a_condition_with_contradictory_hypotheses_is_found():
     assert find_vacuous([*conditions, by_contradiction], SHORT) == ["empty"]
 
 
-@pytest.mark.sweep("C-KS-T8", "C-KS-C2", "H-COVER")
+@pytest.mark.slow("C-KS-T8", "C-KS-C2", "H-COVER")
 @pytest.mark.parametrize("id", [claim.id for claim in THEOREMS])
 def test_no_condition_of_a_claim_is_vacuous(id):
     assert find_vacuous(claim_of(id).conditions(ALL_STEPS), SHORT) == []
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_no_condition_of_any_claim_or_induction_is_vacuous():
     inductions = {one.name: one for claim in THEOREMS for one in claim.rests_on}
     own = (condition for claim in THEOREMS for condition in claim.conditions(ALL_STEPS))

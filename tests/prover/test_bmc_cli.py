@@ -23,11 +23,11 @@ def test_holds_is_stated_only_for_runs_within_the_bound(capsys):
         (["ks", "--reading", "KS-2a", "--steps", "5", "--property", "Minimality"], 12),
         (["ks", "--reading", "KS-32b", "--steps", "2", "--property", "Delivery"], 11),
         (["gk", "--channel", "unordered", "--steps", "4"], 12),
-        pytest.param(["jang", "--reading", "J-7b", "--steps", "4"], 12, marks=pytest.mark.sweep),
+        pytest.param(["jang", "--reading", "J-7b", "--steps", "4"], 12, marks=pytest.mark.slow),
         pytest.param(
             ["sa", "--reading", "SA-6b", "--set", "K=1", "--dests", "unicast", "--steps", "7"],
             12,
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
     ],
 )

@@ -83,7 +83,7 @@ def random_run(bounds, rng, ticks=False):
 
 
 @pytest.mark.parametrize(("load", "ticks"), [*product(["unicast", "multicast"], [False, True]), ("broadcast", False)])
-@pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.fuzz)])
 def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
     """At each send and each possible receipt, the axioms hold, and the symbolic update yields the true counters."""
     deliverable_seen, axioms = (

@@ -156,7 +156,7 @@ def test_counts_describe_the_pasts_of_every_causally_ordered_run(step):
     assert unproved_goals(given, preservation_goals(step)) == []
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_counts_do_not_describe_pasts_after_an_early_delivery():
     assert unproved_goals(
         [ADDRESSES, *VECTORS, *GUARDS["receive"]], preservation_goals("receive")[5:6], [1_000_000]
@@ -172,7 +172,7 @@ def recursion(k, t, d):
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("load", ["multicast", "broadcast"])
 def test_the_axioms_of_latest_and_amount_follow_by_induction(load):
     """Among the first t messages of k, `LATEST` is the last one addressed to d, and `COUNT_TO` counts those to d."""
@@ -230,7 +230,7 @@ def underived_goals(step, load, goals):
     return failed
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["send", "receive", "internal"])
 @pytest.mark.parametrize("load", LOADS)
 def test_every_other_axiom_follows_from_the_definitions(step, load):
@@ -242,13 +242,13 @@ def test_every_other_axiom_follows_from_the_definitions(step, load):
     assert goals and underived_goals(step, load, goals) == []
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("step", UPDATES)
 def test_the_counters_after_a_step_fit_their_definitions(step):
     assert underived_goals(step, "multicast", list(definitions(clock_axioms.PAST_AFTER[step], ME))) == []
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_due_and_required_agree_with_their_set_definitions():
     """A copy is due if causal order allows its delivery. A message is required for d until its delivery at d, or a
     later message to d, is in the past.

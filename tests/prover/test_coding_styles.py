@@ -18,7 +18,7 @@ VARIANTS = {
 }
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", VARIANTS)
 def test_every_coding_style_is_proved(name):
     found = prove(VARIANTS[name], sends=2)

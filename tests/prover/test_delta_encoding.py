@@ -67,7 +67,7 @@ class SmallGroupsOnly(GroupsAll):
         return old + (len(m.dests) < 50)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [SkipsLate, RebuiltSkipsLate, SmallGroupsOnly])
 @pytest.mark.usefixtures("without_counterexample_search")
 def test_a_bug_that_only_large_runs_show_stays_open(model):

@@ -62,7 +62,7 @@ def test_messages_are_numbered_as_events_only_if_the_model_cannot_notice():
     ]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "verdict"), [
     (SES(ticks="b"), "proved"), (Stamps, "proved"), (Numbering, "proved"), (Wrapping, "open"),
 ])  # fmt: skip

@@ -54,7 +54,7 @@ def test_generated_loops_over_a_buffer_agree_with_cpython():
     assert compare_programs("models", 3, "0", set())["compared"]
 
 
-@pytest.mark.sweep
+@pytest.mark.fuzz
 def test_many_generated_programs_agree_with_cpython(capsys):
     end = time.monotonic() + float(os.environ.get("PRECEDE_FUZZ_SECONDS", "30"))
     first, totals, seen = os.environ.get("PRECEDE_FUZZ_SEED", "1"), {kind: Counter() for kind in GENERATORS}, set()

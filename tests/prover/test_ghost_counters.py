@@ -25,7 +25,7 @@ NOW, THEN, LATER = map(axioms.counter_symbols, ("now", "then", "later"))
 USED = frozenset({*NOW, axioms.PACKET_PAST, axioms.TAKEN})
 CASES = [
     (signals.AllAtOnce, 1), (signals.Floor, 1),
-    *(pytest.param(model, 8, marks=pytest.mark.sweep)
+    *(pytest.param(model, 8, marks=pytest.mark.slow)
       for model in (signals.AtLeisure, signals.AllAtOnce, signals.Floor, signals.Ledger, "serialised-multicast")),
 ]  # fmt: skip
 """Pairs of a model and its number of random runs."""

@@ -42,7 +42,7 @@ def replay_from_file(trace, calls, folder):
     return replay(read_trace(folder / "trace.json"), calls.loaded)
 
 
-@pytest.mark.parametrize("model", [RIGHT, pytest.param(MATRIX, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("model", [RIGHT, pytest.param(MATRIX, marks=pytest.mark.slow)])
 def test_all_lines_count_after_a_search_has_inserted_probes(model):
     problem = build_problem(model, sends=4)
     code_before = type(problem.calls.model).receive.__code__
@@ -51,7 +51,7 @@ def test_all_lines_count_after_a_search_has_inserted_probes(model):
     assert run_long(problem.calls, problem.properties, effort=0.2).never_ran == {}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [RIGHT, MATRIX])
 def test_a_theorem_lists_no_line_that_ran(model):
     theorem = prove(model, seeds=1)
@@ -78,7 +78,7 @@ def test_a_message_that_is_never_delivered_has_the_shortest_counterexample(tmp_p
     assert (replayed.same, replayed.violation) == (True, "there")
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_prove_refutes_an_open_property_and_keeps_the_proved_one(tmp_path):
     theorem = prove(STALLS, seeds=1, trace=tmp_path / "trace.json")
     assert (theorem.verdict, theorem.exit_code) == ("violated", 11)
@@ -126,8 +126,8 @@ class NeedsSuccessor(Plain):
 
 
 @pytest.mark.parametrize(("model", "workload", "message"), [
-    (NeedsSuccessor, "stream", (1, 40)), pytest.param(DeafLast, "backlog", (1, 200), marks=pytest.mark.sweep),
-    pytest.param(Late, "stream", (1, 700), marks=pytest.mark.sweep),
+    (NeedsSuccessor, "stream", (1, 40)), pytest.param(DeafLast, "backlog", (1, 200), marks=pytest.mark.slow),
+    pytest.param(Late, "stream", (1, 700), marks=pytest.mark.slow),
 ])  # fmt: skip
 def test_other_stalls_replay_too(model, workload, message, tmp_path):
     found, calls = check_delivery(model)
@@ -277,7 +277,7 @@ def test_a_property_of_packets_is_applied_to_signals(only_the_stream):
     assert (found.judged_signals, found.skipped_signals) == ({"small": 60}, {"about_messages": 60})
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_proof_about_copies_is_not_passed_off_as_one_about_signals():
     theorem = prove(Acknowledging, property=[below_a_trillion, small_on_copies, about_messages], sends=2, seeds=1)
     assert theorem.result.verdicts == {

@@ -248,7 +248,7 @@ def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
     assert "in a long run (random traffic) of 22 processes" in str(found) and found.explanation in str(found)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_theorem_states_its_runs_and_its_hypotheses():
     """The report of a proof lists the long runs that were made and the assumptions that were not proved."""
     found = prove("bss", sends=2, seeds=1, effort=10).result

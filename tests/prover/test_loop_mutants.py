@@ -39,7 +39,7 @@ RARE_BUGS = {
 """By model, (property, old code, new code): mutations that break it only with 50 processes or hundreds of messages."""
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Walrus", "Helpers", "Matrix", *RARE_BUGS])
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
     original = CATALOG.get(name) or getattr(provable_loops, name)

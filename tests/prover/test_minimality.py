@@ -57,7 +57,7 @@ def optima():
     return [(cut, FactMinimiser(cut, 1).find_optimum()) for cut in distinct_pasts()]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_every_state_and_copy_of_ks_has_the_unique_smallest_sufficient_set():
     ks = minimality_result()
     assert (ks.verdict, ks.exit_code, ks.not_unique, ks.not_required, ks.wrong) == ("holds", 0, 0, 0, {})
@@ -72,7 +72,7 @@ def test_every_algorithm_needs_each_fact_of_a_state():
     assert minimality_result().indistinguishable == {"states": 258, "copies": 42}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_ks_is_minimal_with_three_messages():
     ks = check_minimality(calls(bounds=Bounds(3, 3)), Bounds(3, 3))
     assert (ks.verdict, ks.not_unique, ks.not_required) == ("holds", 0, 0)
@@ -80,14 +80,14 @@ def test_ks_is_minimal_with_three_messages():
     assert ks.indistinguishable == {"states": 3306, "copies": 576}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_ks_is_minimal_with_four_processes_and_with_longer_continuations():
     four = check_minimality(calls(bounds=Bounds(4, 2)), Bounds(4, 2))
     assert (four.verdict, four.not_unique, four.not_required) == ("holds", 0, 0)
     assert check_minimality(calls(), TWO_SENDS, more=2).verdict == "holds"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["jang", "oracle"])
 def test_the_other_optimal_algorithms_are_minimal(model):
     assert minimality_result(model).verdict == "holds" and minimality_result(model).needed == minimality_result().needed
@@ -103,14 +103,14 @@ def test_a_missing_fact_is_found_with_a_continuation_that_goes_wrong():
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_redundant_fact_is_found():
     broken = minimality_result("ks", "KS-10b")
     assert (broken.verdict, list(broken.wrong), broken.wrong_holders["redundant"]) == ("violated", ["redundant"], 18)
     assert "holds the fact that 1.1 must still reach 3; without it nothing" in broken.wrong["redundant"].explanation
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_an_algorithm_without_facts_misses_all_of_them():
     assert minimality_result("null").wrong_holders["missing"] == sum(
         size for facts, size in minimality_result("null").sizes.items() if facts
@@ -153,7 +153,7 @@ class Mute(Model):
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_sample_is_incomplete_and_the_same_for_one_seed():
     first, again, other = (check_minimality(calls(), TWO_SENDS, sample=10, seed=seed) for seed in (1, 1, 2))
     assert (first.verdict, first.exit_code, first.pasts_decided) == ("incomplete", 3, 10)
@@ -171,14 +171,14 @@ def is_learned_elsewhere(cut, fact):
     return fact in cut.required_at(to) or brought
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_every_algorithm_needs_a_carried_fact_unless_it_is_learned_elsewhere():
     for cut, optimum in optima():
         for dropped in optimum.dropped:
             assert dropped.indistinguishable is not is_learned_elsewhere(cut, dropped.fact)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_set_of_facts_suffices_exactly_if_it_has_all_required_ones():
     chosen = random.Random(0)
     for cut in distinct_pasts():
@@ -261,7 +261,7 @@ def apply_moves(run, moves):
     return wrong
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_each_continuation_violates_causal_order_in_ks_without_the_fact():
     dropped = [(cut, one) for cut, optimum in optima() for one in optimum.dropped]
     assert len(dropped) == 55
@@ -271,7 +271,7 @@ def test_each_continuation_violates_causal_order_in_ks_without_the_fact():
         assert apply_moves(run, one.continuation) == {"CausalOrder"}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_unmodified_ks_allows_none_of_the_continuations():
     from precede.checker.core.semantics import ImpossibleStep
 
@@ -294,7 +294,7 @@ def test_impossible_continuations_are_distinguished_from_harmless_ones():
     assert nobody.required == frozenset() and Observer(nobody, frozenset()).violates(early) is False
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_command_reports_its_counts_and_writes_them_as_json(tmp_path):
     target = tmp_path / "x.json"
     result = CliRunner().invoke(command, ["ks", "--sends", "2", "--json", str(target)], standalone_mode=False)

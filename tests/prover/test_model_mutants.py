@@ -102,7 +102,7 @@ def invariant_of(name):
     return [conjunct for conjunct in found.invariant if conjunct.template]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MODELS)
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     conjuncts, counts = invariant_of(name), Counter()
@@ -123,7 +123,7 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     assert counts["refuted and not proved"] > 0
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "options"), [
     ("synchronous", {"reading": "KS-27b", "channel": "unordered"}), ("cykas", {}), ("mattern-fuenfrocken", {}),
     ("centralised", {}), ("ks-sequence", {}), ("ks-lookahead", {}), ("ks-differences", {}), ("differential-clocks", {}),
@@ -236,7 +236,7 @@ def spelled_out(node):
             return f"{text(ast.Call(ast.Name('Step'), args, keywords))}._replace(name='')"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MODELS)
 @pytest.mark.parametrize("form", [dual_quantifiers, negated_tests, comprehensions, spelled_out])
 def test_a_model_that_is_written_differently_has_the_same_proof(name, form, tmp_path):

@@ -177,7 +177,7 @@ def test_an_entry_of_a_dict_is_described_by_its_key():
     assert relation.describe(["d", "k"]) == "M of d has k"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["", "; r.pending = list(r.pending)", "; r.pending = copy.deepcopy(r.pending)"])
 def test_an_inner_loop_must_not_replace_the_other_entries_by_copies(change):
     source = inspect.getsource(holdback_queue).replace("r.pending.remove(p)", "r.pending.remove(p)" + change)
@@ -190,7 +190,7 @@ def test_a_global_must_not_change_through_the_state():
         translate(load(MODEL.format_map(HARMLESS | {"send": "s['row'][0] += 1"})).M())
 
 
-@pytest.mark.parametrize("count", [12, pytest.param(300, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("count", [12, pytest.param(300, marks=pytest.mark.fuzz)])
 def test_generated_programs_with_aliases_agree_with_cpython(count):
     outcomes = Counter()
 
@@ -205,14 +205,14 @@ def test_generated_programs_with_aliases_agree_with_cpython(count):
     assert outcomes["compared"] >= count // 3, outcomes
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", provable_mutable.MISTAKES)
 def test_a_textbook_algorithm_is_proved(name):
     found = prove(getattr(provable_mutable, name), sends=2)
     assert found.proved, found
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", provable_mutable.MISTAKES)
 def test_a_wrong_variant_gets_a_counterexample(name, tmp_path):
     source, (right, wrong) = (
@@ -225,7 +225,7 @@ def test_a_wrong_variant_gets_a_counterexample(name, tmp_path):
     assert found.verdict == "violated" and found.trace, found
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NATURAL)
 def test_a_natural_model_is_proved(name):
     found = prove(NATURAL[name][0], dests=NATURAL[name][1])

@@ -56,10 +56,10 @@ def transition_matches(conditions, transition, interpretation, tables_after):
 
 @pytest.mark.parametrize(("model", "options"), [
     (DuplicateSignals, {}), (provable_protocols.Permits, {"channel": "fifo"}), ("synchronous", {}),
-    *(pytest.param(model, {}, marks=pytest.mark.sweep)
+    *(pytest.param(model, {}, marks=pytest.mark.slow)
       for model in ("cykas", "centralised", "mattern-fuenfrocken", provable_protocols.Inbox)),
-    pytest.param(provable_protocols.Outbox, {"channel": "fifo"}, marks=pytest.mark.sweep),
-    pytest.param(provable_loops.Window, {}, marks=pytest.mark.sweep),
+    pytest.param(provable_protocols.Outbox, {"channel": "fifo"}, marks=pytest.mark.slow),
+    pytest.param(provable_loops.Window, {}, marks=pytest.mark.slow),
 ])  # fmt: skip
 def test_each_step_of_a_run_is_a_transition(model, options):
     """Each real step matches a symbolic transition, and each symbolic transition is matched by some real step."""

@@ -18,7 +18,7 @@ from precede.checker.support import formats
 from tests.common.fixtures import provable
 
 FILE = provable.__file__
-sweep = pytest.mark.sweep
+sweep = pytest.mark.slow
 
 
 @pytest.fixture

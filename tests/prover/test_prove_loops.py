@@ -21,7 +21,7 @@ from precede.models import Step
 from tests.common.fixtures import provable_loops as loops
 from tests.common.fixtures import provable_protocols
 
-sweep = pytest.mark.sweep
+sweep = pytest.mark.slow
 LOOP_STYLES = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
 """Correct models that write the delivery loop in different ways."""
 REWRITTEN = [loops.Leftovers, loops.Positions, loops.Difference, loops.Popping]

@@ -13,10 +13,10 @@ from precede.checker.prover.symexec import item_order
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures import provable_protocols as protocols
 
-sweep = pytest.mark.sweep
+sweep = pytest.mark.slow
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_acknowledgements_are_proved_for_unicasts_and_violated_for_multicasts():
     found = prove(protocols.Acknowledged, sends=2, seeds=1)
     assert found.proved and found.exit_code == 0, found

@@ -23,7 +23,7 @@ from precede.models.serialised_broadcast import SerialisedBroadcast
 from precede.models.serialised_multicast import SerialisedMulticast
 from tests.common.fixtures import provable_signals as signals
 
-sweep = pytest.mark.sweep
+sweep = pytest.mark.slow
 
 
 def run_prove(words, sends=2):
@@ -34,7 +34,7 @@ def run_prove(words, sends=2):
     return prove(getattr(signals, model, model), sends=sends, seeds=1, reading=readings, **named)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_token_that_numbers_the_broadcasts_is_proved():
     found = run_prove("Floor")
     assert found.proved and "there is at most one token: in a signal, or at a process where has_floor is true" in found

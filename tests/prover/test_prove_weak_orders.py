@@ -20,7 +20,7 @@ from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.checker.support.errors import ModelError, UsageError
 from tests.common.fixtures import provable_semantic as own
 
-sweep = pytest.mark.sweep
+sweep = pytest.mark.slow
 LEMMA_8 = ["C-KS-L8", "Delivery", "NoNeedlessDelay"]
 
 

@@ -68,7 +68,7 @@ def test_the_trace_is_a_shortest_one_and_not_wrong_before_its_last_step(id):
     assert not replays_violation(without_last_step(committed_trace(id)))
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("id", sweep_except(REFUTED, lambda id: id not in SLOW))
 def test_the_trace_is_what_the_command_writes(id):
     written = build_refutation_trace(REFUTED[id], parse_check(REFUTED[id].refutation.check).build_problem())
@@ -87,7 +87,7 @@ def test_the_trace_is_no_counterexample_to_the_repaired_algorithm(id, reading, l
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_command_writes_a_trace_and_says_where(tmp_path, capsys):
     assert run(["prove", "KS-32b", "--seeds", "1", "--traces", str(tmp_path), "--json", "-"]) == 0
     (claim,) = json.loads(capsys.readouterr().out)["claims"]

@@ -17,7 +17,7 @@ from precede.checker.support.errors import ModelError
 from tests.prover.test_model_mutants import is_implied, mutants, source_of, with_bounded_loops, write_mutant
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "settings"), [("sa", ["K=1"]), ("serialised-multicast", []), ("serialised-broadcast", [])]
 )

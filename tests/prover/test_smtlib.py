@@ -19,7 +19,7 @@ def cvc5_results(folder):
     return [check(path, seconds=120) for path in sorted(folder.glob("*.smt2"))]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["bss", "rst", "ks"])
 def test_cvc5_confirms_every_condition_of_a_model(name, tmp_path):
     found = prove(name, sends=2, seeds=1, smt2=tmp_path / "new")
@@ -28,14 +28,14 @@ def test_cvc5_confirms_every_condition_of_a_model(name, tmp_path):
     assert "(assert" in goal and solve(hypotheses + "(check-sat)", rlimit=20_000) != "unsat"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("claim", ["C-B-1-BSS", "C-B-1-RST", "C-KS-T4"])
 def test_cvc5_confirms_every_condition_of_a_theorem(claim, tmp_path, capsys):
     assert run(["prove", claim, "--seeds=1", f"--smt2={tmp_path}", "--json=-"]) == 0
     assert cvc5_results(tmp_path) == ["confirmed"] * json.loads(capsys.readouterr().out)["claims"][0]["conditions"]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_claims_are_exported_from_python(tmp_path):
     files = export_claims("C-KS-SC-SYNC", tmp_path)
     assert files and files == sorted(tmp_path.iterdir())

@@ -227,7 +227,7 @@ def random_program(chance):
 RESULT = "x, ok, V, L, K, frozenset(A), frozenset(T.items())"
 
 
-@pytest.mark.parametrize("count", [12, pytest.param(250, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("count", [12, pytest.param(250, marks=pytest.mark.fuzz)])
 def test_random_programs_are_translated_exactly_or_refused(tmp_path, count):
     agreed = 0
     for seed in range(count):

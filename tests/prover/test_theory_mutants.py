@@ -108,7 +108,7 @@ def prove_original(case):
     return strategy, found
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
     case = CASES[name]
@@ -122,7 +122,7 @@ def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
         assert verdict_on(conditions_of(problem, strategy), found.names, found) == KILLED, f"{old} -> {new}"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_solver_that_gives_up_kills_nothing():
     strategy, found = prove_original(CASES["clocks"])
     assert verdict_on(conditions_of(found.question, strategy), found.names, found, attempts=()) == UNDECIDED

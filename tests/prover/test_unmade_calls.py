@@ -24,7 +24,7 @@ def sample(model, **options):
     return strategy.sample_runs()
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "properties"), [(IN_ORDER, ()), (NOT_DIRECT, ()), (NEVER_WAITS, ["Delivery"])])
 def test_sampled_runs_ignore_a_packet_that_the_channel_holds_back(model, properties):
     samples = sample(model, properties=properties)
@@ -37,21 +37,21 @@ def test_sampled_runs_report_a_call_that_the_channel_allows(channel):
         sample(IN_ORDER, channel=channel)
 
 
-@pytest.mark.parametrize("model", [IN_ORDER, pytest.param(NEVER_WAITS, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("model", [IN_ORDER, pytest.param(NEVER_WAITS, marks=pytest.mark.slow)])
 def test_long_runs_offer_only_what_the_channel_allows(model):
     problem = build_problem(model)
     found = run_long(problem.calls, problem.properties, effort=0.2)
     assert found.violation is None and max(run.backlog for run in found.runs) > 10
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_model_that_asserts_fifo_order_is_not_refuted():
     """The induction does not assume the order of the channel for an assertion, so the result is open."""
     theorem = prove(IN_ORDER, seeds=1)
     assert theorem.verdict == "open" and "the assertion holds" in theorem.properties["CausalOrder"]["reason"]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_an_error_in_a_sampled_run_comes_with_the_run():
     with pytest.raises(ModelError) as raised:
         sample(IN_ORDER, channel="unordered")

@@ -40,7 +40,7 @@ class Window(Model):
         return Step(used, (), (p.message,))
 
 
-@pytest.mark.parametrize("sends", [1, pytest.param(3, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("sends", [1, pytest.param(3, marks=pytest.mark.slow)])
 def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
     theorem = prove(NO_ACKS, sends=sends, seeds=1)
     assert theorem.proved and theorem.sending["blocked"]
@@ -48,19 +48,19 @@ def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
     assert theorem.warnings[0].endswith("after its first message")
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_long_run_finds_a_window_that_never_reopens():
     assert find_blocked_sender(build_problem(Window).calls, lambda text: None).endswith("after its first 256 messages")
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_false_lambda_is_not_proved_by_a_true_one():
     theorem = prove("bss", property=SAME_NAME, seeds=1)
     assert not theorem.proved and theorem.properties["<lambda>"].verdict != "proved"
     assert list(theorem.properties) == ["CausalOrder", "<lambda>", "<lambda>#2"]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_false_lambda_is_not_proved_by_a_hint():
     assert not prove("bss", property=SAME_NAME[0], hint=SAME_NAME[1], seeds=1).proved
 
@@ -70,7 +70,7 @@ def test_a_false_hint_is_checked_under_its_own_name():
     assert [name for name, p in theorem.properties.items() if p.verdict == "violated"] == ["at_least#2"]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_partial_is_proved_with_its_arguments():
     assert prove("bss", property=partial(at_least, 2, offset=2), seeds=1).proved
 

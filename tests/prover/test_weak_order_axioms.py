@@ -206,7 +206,7 @@ def check_copy(interpretation, sent, missing, order):
 
 
 @pytest.mark.parametrize("order", ["any", "in turn", "awaited"])
-@pytest.mark.parametrize("runs", [1, pytest.param(120, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("runs", [1, pytest.param(120, marks=pytest.mark.fuzz)])
 def test_the_axioms_and_the_steps_are_true_of_random_runs(order, runs):
     answers = set().union(*(check_run(seed, order) for seed in range(runs)))
     assert answers == {True, False} or (runs == 1 and answers)

@@ -23,7 +23,7 @@ from precede.checker.prover.symexec.values import Unsupported
 from precede.checker.support.errors import ModelError
 from tests.prover import test_model_mutants as changes
 
-pytestmark = pytest.mark.sweep
+pytestmark = pytest.mark.slow
 CHECKED_PROPERTIES = {
     "gk": ["CausalOrder", "Delivery"],
     "gk-ks": ["CausalOrder", "Delivery"],

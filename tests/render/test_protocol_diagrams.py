@@ -38,7 +38,7 @@ def svg_texts(trace):
     [
         (toys.Ack(), FAULTY),
         (toys.Buffer(eager=0), {"dests": "broadcast", "crashes": 1}),
-        pytest.param(toys.Buffer(), {"processes": 5, "sends": 8}, marks=pytest.mark.sweep),
+        pytest.param(toys.Buffer(), {"processes": 5, "sends": 8}, marks=pytest.mark.slow),
         (toys.TokenRing(), {"channel": "fifo", "duplicates": 3, "losses": 3}),
         (toys.Meeting(), {"self_addressed": "network"}),
         (toys.Relay(), {"duplicates": 3, "losses": 1, "self_addressed": "network"}),

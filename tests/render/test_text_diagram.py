@@ -99,7 +99,7 @@ def random_chart(rng: random.Random) -> Chart:
     return Chart([word() for _ in range(count)], rows, arrows, waits, rng.choice([None, 0, length]))
 
 
-@pytest.mark.parametrize("seeds", [range(25), pytest.param(range(25, 600), marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("seeds", [range(25), pytest.param(range(25, 600), marks=pytest.mark.slow)])
 def test_any_chart_fits_its_width_and_has_no_control_characters(seeds):
     for seed in seeds:
         rng = random.Random(seed)

@@ -15,7 +15,7 @@ from precede import check
 from precede.checker.output.interchange import export
 from precede.checker.replicas.scripts import build_wrapper
 
-pytestmark = pytest.mark.sweep
+pytestmark = pytest.mark.external
 
 
 def install(package, wrapper=None):

@@ -45,7 +45,7 @@ def run_script(*words):
     [
         ("python-replica", "a b.py", sys.executable),
         pytest.param("javascript-replica", "r.mjs", "node", marks=needs_node),
-        pytest.param("javascript-replica", "r.py", sys.executable, marks=[needs_node, pytest.mark.sweep]),
+        pytest.param("javascript-replica", "r.py", sys.executable, marks=[needs_node, pytest.mark.external]),
     ],
 )
 def test_a_program_is_recognised_as_a_replica(run, example, file, command):
@@ -109,7 +109,7 @@ def test_a_local_class_may_send_objects_and_an_invariant_may_see_steps():
     ("name", "needs"),
     [
         ("DropsOwnOrder", "fifo"),
-        *(pytest.param(*case, marks=pytest.mark.sweep) for case in
+        *(pytest.param(*case, marks=pytest.mark.slow) for case in
           [("Log", "unordered"), ("DropsEarly", "causal"), ("HealsLate", "fails"), ("Gossip", "unordered")]),
     ],
 )  # fmt: skip

@@ -30,7 +30,7 @@ from tests.common.fixtures import toy_replicas
 
 NODE = [sys.executable, Path(programs.__file__).parent / "examples" / "node.py"]
 ALL_HOLD = {"CausalOrder": "holds", "Delivery": "holds", "NoNeedlessDelay": "holds"}
-sweep = pytest.mark.sweep
+sweep = pytest.mark.slow
 
 
 @pytest.fixture

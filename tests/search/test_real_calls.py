@@ -80,7 +80,7 @@ def test_the_command_prints_the_run_and_then_one_line(tmp_path: Path, capsys: py
     assert len(read_trace(tmp_path / "run.json").steps) == 2
 
 
-@pytest.mark.sweep("directed")
+@pytest.mark.slow("directed")
 @pytest.mark.parametrize("search", ["states", "directed"])
 def test_recover_counts_only_where_the_bound_allows_a_crash_and_a_restart(search: str) -> None:
     options = {"processes": 2, "sends": 1, **SEARCHES[search]}

@@ -78,7 +78,7 @@ def test_only_the_counts_of_global_states_differ_from_the_full_search():
     assert "partial-order reduction" in str(reduced) and "partial-order reduction" not in str(full)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [

@@ -30,13 +30,13 @@ def test_engine_and_runs_agree_on_every_scenario(name, model):
     assert result.verdict == "holds"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "channel",
     [
         "unordered",
-        pytest.param("fifo", marks=pytest.mark.sweep),
-        pytest.param("fifo-delivery", marks=pytest.mark.sweep),
+        pytest.param("fifo", marks=pytest.mark.slow),
+        pytest.param("fifo-delivery", marks=pytest.mark.slow),
     ],
 )
 def test_engine_and_runs_agree_on_every_channel_type(channel):
@@ -61,7 +61,7 @@ PROTOCOLS = [
 """Each case is a toy model and further arguments of `Bounds`."""
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "Ack-dict0",
     "Ack-dict1",
     "Buffer-dict",

@@ -162,7 +162,7 @@ def test_the_verdict_says_when_causal_order_was_not_checked():
     assert "not checked" not in check("rst", sends=2)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_explore_gives_the_same_warnings_also_when_it_resumes(tmp_path):
     pytest.importorskip("pyspark")
     model, scenario = f"{STEPS}:Mute", CASES / "check/triangle.txt"

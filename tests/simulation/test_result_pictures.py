@@ -28,7 +28,7 @@ def read_axis(groups, axis):
     return lambda at: low + (float(at) - start) * (high - low) / (end - start)
 
 
-@pytest.fixture(scope="module", params=["committed", pytest.param("redrawn", marks=pytest.mark.sweep)])
+@pytest.fixture(scope="module", params=["committed", pytest.param("redrawn", marks=pytest.mark.slow)])
 def folder(request, tmp_path_factory):
     if request.param == "committed":
         return RESULTS

@@ -128,7 +128,7 @@ def test_exponents_are_fitted_and_crossings_are_interpolated() -> None:
     assert find_crossing([10, 20, 30], [1.5, 1.9, 2.1]) is None
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_figures_are_drawn_with_their_data(tmp_path: Path) -> None:
     paths = draw_figures("jang", paper_rows(), tmp_path)
     assert {path.name for path in paths} == {f"figure-{k}.{e}" for k in (2, 3) for e in ("svg", "png", "csv")}
@@ -149,7 +149,7 @@ def test_the_tables_have_a_row_for_each_size() -> None:
     assert table.rows[1][1] == "100.0 ± 0.2"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_every_form_of_prs_is_compared_with_the_same_rst_and_jang(tmp_path: Path) -> None:
     found, forms = [], [" ".join(form) for form in PRS_VARIANTS]
     for r in paper_rows().rows:

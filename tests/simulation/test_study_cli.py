@@ -46,7 +46,7 @@ def test_the_json_has_the_fields_of_its_format(begun: Path, capsys: pytest.Captu
     assert document["missing"] == 283
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_plots_are_drawn_from_the_finished_points(begun: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["study", "plots", str(begun)]) == 3
     assert (begun / "figures" / "figure-2.svg").read_text().startswith("<?xml")

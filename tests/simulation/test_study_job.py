@@ -88,7 +88,7 @@ def test_a_group_is_finished_before_the_next_and_the_heavy_points_go_first(
     assert in_first == sorted(in_first, reverse=True)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_several_workers_give_the_same_rows(whole: Path, tmp_path: Path) -> None:
     shared_spark.end()
     with spark_session("test", "local-cluster[2,1,1024]", 2**30) as session:
@@ -96,7 +96,7 @@ def test_several_workers_give_the_same_rows(whole: Path, tmp_path: Path) -> None
     assert stable_rows(tmp_path) == stable_rows(whole)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_failing_point_gives_one_error_line_and_keeps_the_others(whole: Path, tmp_path: Path) -> None:
     bad = Point("jang", "base", "sa", Workload(3, "unicast", warmup=0, measured=5))  # without a threshold
     with pytest.raises(EnvironmentProblem, match="stopped before the study was finished") as caught:
@@ -105,7 +105,7 @@ def test_a_failing_point_gives_one_error_line_and_keeps_the_others(whole: Path, 
     assert finished_keys(tmp_path) == {KEYS[0]}
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_killed_study_resumes(tmp_path: Path) -> None:
     out = tmp_path / "study"
     command = [sys.executable, "-m", "precede.checker.cli", "study", "jang", "--out", str(out), "--scale", "0.001"]

@@ -63,16 +63,16 @@ def workload_for(name: str, **changes: object) -> Workload:
     return Workload(**{"processes": 5, "warmup": 10, "measured": 90, **changes})  # type: ignore[arg-type]
 
 
-@pytest.mark.sweep("broadcast-gk")
+@pytest.mark.slow("broadcast-gk")
 @pytest.mark.parametrize("name", KERNELS)
-@pytest.mark.parametrize("load", [pytest.param("unicast", marks=pytest.mark.sweep), "multicast", "broadcast"])
+@pytest.mark.parametrize("load", [pytest.param("unicast", marks=pytest.mark.slow), "multicast", "broadcast"])
 def test_a_kernel_matches_its_model_with_long_delays(name: str, load: str) -> None:
     _, slow, fast = run_model_and_kernel(name, workload_for(name, load=load, delay=0.3))
     assert_same(slow, fast)
     assert slow.buffered.any() and slow.digest.any()
 
 
-@pytest.mark.sweep("rst", "prs", "ses", "sa", "gk")
+@pytest.mark.slow("rst", "prs", "ses", "sa", "gk")
 @pytest.mark.parametrize("name", KERNELS)
 def test_a_kernel_matches_its_model_with_more_processes(name: str) -> None:
     _, slow, fast = run_model_and_kernel(name, workload_for(name, processes=9, measured=120, delay=0.05))

@@ -145,7 +145,7 @@ def test_a_study_says_that_it_is_smaller_than_asked_for(study: str) -> None:
     assert not any("scale" in limit for limit in largest.limits())
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_plots_state_the_missing_points_and_the_number_of_seeds(tmp_path: Path) -> None:
     found = paper_rows()
     study_plots.draw_figures("jang", found, tmp_path / "whole")

@@ -20,7 +20,7 @@ from precede.checker.spark.storage import StoragePath, atomic_write, list_entrie
 from tests.common.support.hdfs_servers import JARS, hdfs
 from tests.common.support.spark_clusters import LOOPBACK, cluster, run_precede
 
-pytestmark = pytest.mark.sweep
+pytestmark = pytest.mark.external
 
 
 @pytest.fixture(scope="module")

@@ -49,7 +49,7 @@ def test_commands_mistakes_and_differences_of_dialect_are_left_to_spark(sql: str
     assert query_with_duckdb(KS_FOLDER, sql, None, 2**30) is None
 
 
-@pytest.mark.parametrize("rounds", [500, pytest.param(40_000, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("rounds", [500, pytest.param(40_000, marks=pytest.mark.external)])
 def test_garbled_queries_are_translated_or_left_to_spark(rounds: int) -> None:
     tables = {
         name: Relation(

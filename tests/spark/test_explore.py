@@ -69,7 +69,7 @@ def bounds_of(settings: dict[str, Any]) -> Bounds:
     return Bounds(**({"sends": 2, "dests": "multicast"} | settings))
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(("model", "settings"), CASES, ids=lambda case: str(case)[:40])
 def test_counts_verdicts_and_lengths_are_those_of_the_engine(
     spark: SparkSession, tmp_path: Path, model: Model, settings: dict[str, Any]
@@ -80,7 +80,7 @@ def test_counts_verdicts_and_lengths_are_those_of_the_engine(
     assert_counterexamples_replay(model, bounds, result)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_workers_find_what_the_driver_finds(spark: SparkSession, tmp_path: Path) -> None:
     bounds = Bounds(sends=3, dests="unicast")
     on_driver = on_spark(spark, NULL, bounds, tmp_path / "here")
@@ -91,7 +91,7 @@ def test_workers_find_what_the_driver_finds(spark: SparkSession, tmp_path: Path)
     assert read_rows(tmp_path / "here", "locals") == read_rows(tmp_path / "there", "locals")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("name", CATALOG)
 def test_every_built_in_model_gives_the_in_memory_result(spark: SparkSession, tmp_path: Path, name: str) -> None:
     model = CATALOG[name]()
@@ -139,7 +139,7 @@ def test_a_collision_is_improbable() -> None:
     assert collision_probability(1) == 0
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_stopped_exploration_resumes_from_its_committed_levels(spark: SparkSession, tmp_path: Path) -> None:
     """The search stops and leaves uncommitted files of the next level. Resuming it gives the uninterrupted result."""
     bounds = Bounds(sends=2, dests="multicast")
@@ -187,8 +187,8 @@ def test_a_changed_model_is_noticed(tmp_path: Path) -> None:
         on_spark(None, KS, bounds, tmp_path / "out")
 
 
-@pytest.mark.sweep
-@pytest.mark.parametrize("column", ["locals", pytest.param("packets", marks=pytest.mark.sweep)])
+@pytest.mark.external
+@pytest.mark.parametrize("column", ["locals", pytest.param("packets", marks=pytest.mark.external)])
 def test_ids_out_of_range_in_stored_states_are_refused(spark: SparkSession, tmp_path: Path, column: str) -> None:
     bounds = Bounds(sends=2, dests="unicast")
     on_spark(spark, RST, bounds, tmp_path / "out", limits=Limits(states=20))

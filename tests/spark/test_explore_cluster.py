@@ -14,7 +14,7 @@ import pytest
 from precede.checker.spark.explore.folder import read_level_records
 from tests.common.support.spark_clusters import can_shadow, cluster, run_precede, shadow_prefix
 
-pytestmark = pytest.mark.sweep
+pytestmark = pytest.mark.external
 
 PROBLEM_ARGUMENTS = ["null", "--sends", "2", "--property", "CausalOrder"]
 COMPARED_FIELDS = (

@@ -42,7 +42,7 @@ def rst_calls() -> ModelCalls:
     return ModelCalls(load_model("rst"), BOUNDS)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
     """Two executors, each in its own process, expand the larger levels of the search."""
     properties = select_properties((), load_model("rst").model, "rst")
@@ -57,7 +57,7 @@ def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
     assert result.labels == in_memory.labels
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("few", [0, 20])
 def test_a_repeatedly_killed_driver_reaches_the_same_result(tmp_path: Path, few: int) -> None:
     """The driver gets SIGKILL after growing delays, to hit every phase of a level. `few` sets the size of the levels
@@ -76,7 +76,7 @@ def test_a_repeatedly_killed_driver_reaches_the_same_result(tmp_path: Path, few:
     assert kills and comparable_fields(result) == comparable_fields(explore(rst_calls(), BOUNDS, ("CausalOrder",)))
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_worker_that_is_killed_is_replaced(tmp_path: Path) -> None:
     """Up to three of Spark's Python worker processes are killed during the search."""
     run = subprocess.Popen([sys.executable, "-c", DRIVER_SCRIPT, str(tmp_path / "out"), "0"], start_new_session=True)

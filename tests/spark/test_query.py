@@ -53,7 +53,7 @@ def query_rows(folder: Path, sql: str) -> list[list[Any]]:
     return first_rows(query_with_duckdb(folder, sql, None, 2**30), 1000).rows
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_fixed_and_random_queries_give_the_same_results_without_spark(session: SparkSession, folder: Path) -> None:
     rng = random.Random(1)
     results = {

@@ -34,7 +34,7 @@ assert signal.getsignal(signal.SIGINT) is before
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("java", ["stays", "dies"])
 def test_nothing_is_said_and_nothing_is_left_behind(java: str) -> None:
     """The session prints nothing, ends its Java process and restores the SIGINT handler, even if Java dies early."""
@@ -101,7 +101,7 @@ def test_the_default_master_is_that_of_the_submit_arguments(arguments, master, m
     assert (resolve_master(None), resolve_master("local[5]")) == (master, "local[5]")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_command_leaves_the_session_of_its_caller_running(tmp_path) -> None:
     shutil.copytree(TABLES, tmp_path / "ks33")
     script = TESTS / "cases" / "spark" / "existing_session.py"
@@ -119,7 +119,7 @@ print("theirs", SparkSession.builder.getOrCreate().sparkContext.appName)
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_spark_submit_chooses_the_master_and_keeps_its_java_process(tmp_path) -> None:
     import pyspark
 
@@ -145,7 +145,7 @@ print(SparkContext._gateway, {name for name in os.environ.keys() - before.keys()
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_two_threads_share_a_new_session_and_the_last_one_ends_it() -> None:
     done = subprocess.run([sys.executable, "-c", THREADS, TABLES], capture_output=True, text=True, timeout=600)
     assert (done.stdout, done.stderr) == ("[[1]] [[2]]\nNone set()\n", "")

@@ -9,7 +9,7 @@ import pytest
 from precede.checker.cli.kernel_workloads import COMMANDS
 from tests.common.support.kernel_jobs import FUNCTIONS, run_jobs
 
-pytestmark = pytest.mark.sweep
+pytestmark = pytest.mark.slow
 
 SMALL = (
     "audit log",

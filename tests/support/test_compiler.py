@@ -157,7 +157,7 @@ def test_constant_indices_and_slices_count_from_the_end_in_every_module(monkeypa
 
 
 @pytest.mark.parametrize(
-    "statement", ["values[:] = values[:n]", pytest.param("for _ in range(0, 3, n): break", marks=pytest.mark.sweep)]
+    "statement", ["values[:] = values[:n]", pytest.param("for _ in range(0, 3, n): break", marks=pytest.mark.slow)]
 )
 def test_a_kernel_aborts_where_python_raises(statement: str, tmp_path: Path) -> None:
     lines = ["import numpy as np", f"from {kernels.__name__} import kernel", "@kernel", "def run(values, n):"]
@@ -177,7 +177,7 @@ EXPRESSIONS = [
 ]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("dtypes", list(product(DTYPES, repeat=2)), ids="-".join)
 def test_numbers_follow_the_rules_of_numba(dtypes: tuple[str, str], tmp_path: Path) -> None:
     """Each result is stored as a float too, which shows whether its type is signed."""

@@ -136,7 +136,7 @@ def list_files(cache: Path) -> dict[str, int]:
     return {file.name: file.stat().st_mtime_ns for file in cache.glob("kernels/*")}
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("line", ["ks --sends 3 --workers 4", "null --sends 3 --engine states --workers 1"])
 def test_two_first_runs_at_once_give_the_usual_result_and_a_third_compiles_nothing(line: str, tmp_path: Path) -> None:
     expected = finish(start(line, None))
@@ -147,7 +147,7 @@ def test_two_first_runs_at_once_give_the_usual_result_and_a_third_compiles_nothi
     assert list_files(tmp_path) == compiled
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("send", [os.kill, os.killpg], ids=["process", "terminal"])
 def test_ctrl_c_during_compilation_leaves_a_usable_cache(send: Any, tmp_path: Path) -> None:
     process = start("ks --workers 2", tmp_path)
@@ -179,7 +179,7 @@ print(*(name for name in slow if name in sys.modules), "loaded")
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_warmed_cache_has_every_kernel_and_no_compiler_is_loaded(tmp_path: Path) -> None:
     def run(*arguments: str) -> str:
         environment = os.environ | {"PRECEDE_CACHE_DIR": str(tmp_path), "PRECEDE_PREBUILT": "1"}

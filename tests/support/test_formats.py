@@ -84,7 +84,7 @@ def write_user_property(folder):
     return f"{folder / 'own.py'}:none_at_3"
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @needs_java
 def test_validation_and_the_runs_of_the_manifest_write_their_formats(capsys, tmp_path):
     trace = str(tmp_path / "x.json")
@@ -152,7 +152,7 @@ def test_minimal_writes_its_format(capsys):
     assert_format(document, formats.MINIMAL)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_growth_writes_a_row_for_each_engine_and_bound(capsys):
     document = run_for_json(capsys, "growth", "rst", "--sends", "2", "--engine", "histories", "--engine", "states")
     assert [(row["sends"], row["engine"], row["objects"]) for row in document["rows"]] == [

@@ -54,7 +54,7 @@ SLOW_COMMANDS = [
 
 
 @pytest.mark.parametrize(
-    "commands", [COMMANDS, pytest.param(SLOW_COMMANDS, marks=pytest.mark.sweep)], ids=["quick", "more"]
+    "commands", [COMMANDS, pytest.param(SLOW_COMMANDS, marks=pytest.mark.slow)], ids=["quick", "more"]
 )
 @pytest.mark.parametrize("system", SYSTEM_PATCHES)
 def test_the_main_commands_run(system, commands, tmp_path):

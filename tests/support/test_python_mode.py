@@ -59,7 +59,7 @@ def test_every_kind_of_job_gives_the_same_answer(tmp_path: Path) -> None:
     assert all(answers["the tasks of Spark's workers"].values())
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("job", [*COMMANDS, "check ks --sends 3", "check rst --sends 3 --engine states --workers 2"])
 def test_larger_jobs_give_the_same_answer(job: str, tmp_path: Path) -> None:
     compare_modes((job,), tmp_path)

@@ -108,8 +108,8 @@ def test_a_forked_copy_does_not_keep_a_child_alive(wrapper):
     ("arguments", "kill"),
     [
         (["tlc", "rst", "--sends", "1"], "kill"),
-        pytest.param(["tlc", "rst", "--sends", "1"], "killpg", marks=pytest.mark.sweep),
-        pytest.param(["check", "--program", "bin/java", "--answer-limit", "600"], "kill", marks=pytest.mark.sweep),
+        pytest.param(["tlc", "rst", "--sends", "1"], "killpg", marks=pytest.mark.external),
+        pytest.param(["check", "--program", "bin/java", "--answer-limit", "600"], "kill", marks=pytest.mark.external),
     ],
 )
 def test_a_child_ends_when_the_command_gets_sigkill(arguments, kill, wrapper, tmp_path):

@@ -39,7 +39,9 @@ def is_quick(broken):
     return broken[1] == "J-7b"
 
 
-@pytest.mark.parametrize(("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick))
+@pytest.mark.parametrize(
+    ("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick, mark=pytest.mark.external)
+)
 def test_both_find_the_same_violation_after_as_many_steps(model, readings, bounds, property, length):
     tlc_result, engine_result = tlc(model, bounds, readings), engine(model, bounds, readings)
     assert (tlc_result.violated_property, tlc_result.trace_length) == (property, length)
@@ -47,7 +49,9 @@ def test_both_find_the_same_violation_after_as_many_steps(model, readings, bound
     assert rows["trace length"].equal and rows["violated first"].equal and rows["verdict"].equal
 
 
-@pytest.mark.parametrize(("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick))
+@pytest.mark.parametrize(
+    ("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick, mark=pytest.mark.external)
+)
 def test_the_counterexample_of_tlc_is_a_run_of_the_python_model(model, readings, bounds, property, length):
     calls = calls_of(model, readings, bounds)
     schedule = trace_to_schedule(calls, bounds, tlc(model, bounds, readings).trace)

@@ -17,7 +17,7 @@ UNAFFECTED = "Delivery NoNeedlessDelay"
 """Properties that still hold under a reading that violates causal order, so that TLC explores all states."""
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("model", "bounds", "readings", "properties"),
     [
@@ -41,7 +41,7 @@ def test_counts_are_equal(model, bounds, readings, properties):
     assert counts(tlc_result) == counts(engine(model, bounds, readings, properties))
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("model", "reading", "dests"),
     [
@@ -58,7 +58,7 @@ def test_an_own_copy_that_waits_at_the_send_stays_in_transit(model, reading, des
     assert counts(tlc(*problem)) == counts(engine(*problem))
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_fifo_channels_remove_states_if_the_algorithm_allows_overtaking():
     unordered, fifo = (
         tlc(

@@ -49,7 +49,7 @@ def test_a_model_outside_the_subset_is_refused_with_its_line(capsys):
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_module_of_the_user_is_compared_state_by_state(tmp_path, capsys):
     run(["tlc", f"{FILE}:Slices", "--write-spec", str(tmp_path)])
     file = tmp_path / "SlicesModel.tla"
@@ -62,7 +62,7 @@ def test_a_module_of_the_user_is_compared_state_by_state(tmp_path, capsys):
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(("model", "states"), {
     "ses": 484, "prs": 484, "jang": 484, "psync": 124, "oracle": 484, "null": 553, "Sets": 484, "Dicts": 484,
     "rst": 484, "kimkim": 124, "bss": 124, "ks-broadcast": 124, "chains-two": 484, "ks-hardware": 484, "ks": 484,
@@ -73,7 +73,7 @@ def test_the_generated_module_has_the_states_of_the_model(capsys, model, states)
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("words", [
     "Acknowledged", "Optional --channel=fifo", "Echo", "Outbox", "Inbox", "Permits", "cykas", "mattern-fuenfrocken",
     "differential-clocks", "Sequencer", "BSSSortedPairs", "ks-differences", "GroupsAll", "GroupsPairs", "Sliced",

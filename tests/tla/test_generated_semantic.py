@@ -20,7 +20,7 @@ def test_the_folder_has_the_modules_of_semantic_order(tmp_path):
 
 
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(("words", "states"), {
     "gk": 814, "gk-ks": 814, "gk --set=internal_events=1 --reading=GK-7b --reading=GK-9b --processes=2": 2779,
     "gk --reading=GK-2c": 814, "Transposed": 814, "Sets": 814, "Triples": 814, "Matrices": 814, "Dependencies": 922,

@@ -56,13 +56,18 @@ def test_the_folder_has_exactly_the_expected_modules():
 
 
 @pytest.mark.parametrize(
-    "name", sweep_except([*SMALL, *FAILS], lambda name: name not in ("Synchronous", "SerialisedBroadcast", "KS-8a"))
+    "name",
+    sweep_except(
+        [*SMALL, *FAILS],
+        lambda name: name not in ("Synchronous", "SerialisedBroadcast", "KS-8a"),
+        mark=pytest.mark.external,
+    ),
 )
 def test_precede_finds_what_the_manifest_says(name):
     check_with_precede(name)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("name", LARGE)
 def test_precede_finds_what_the_manifest_says_of_a_large_run(name):
     check_with_precede(name)
@@ -81,9 +86,9 @@ def check_with_precede(name):
         assert lengths[run.violated] == run.length == min(lengths.values())
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @needs_java
-@pytest.mark.parametrize("name", sweep_except(SMALL, QUICK_TLC_RUNS))
+@pytest.mark.parametrize("name", sweep_except(SMALL, QUICK_TLC_RUNS, mark=pytest.mark.external))
 def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_path):
     run = RUNS[name]
     loaded, dump = run.loaded, tmp_path / "states.dump"
@@ -99,7 +104,7 @@ def test_tlc_finds_what_the_manifest_says_and_the_states_of_precede(name, tmp_pa
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("name", [*LARGE, *FAILS])
 def test_tlc_and_precede_find_what_the_manifest_says(name):
     assert run_entry(RUNS[name]).differences == ()

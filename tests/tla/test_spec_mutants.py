@@ -43,7 +43,7 @@ def mutate_specification(monkeypatch, module, old, new):
 
 @pytest.mark.parametrize(
     ("model", "module", "old", "new"),
-    sweep_except(EDITS, lambda edit: edit[0] == "rst"),
+    sweep_except(EDITS, lambda edit: edit[0] == "rst", mark=pytest.mark.external),
     ids=[edit[0] for edit in EDITS],
 )
 def test_a_wrong_edit_changes_the_verdict_or_the_states(monkeypatch, tmp_path, model, module, old, new):
@@ -55,6 +55,6 @@ def test_a_wrong_edit_changes_the_verdict_or_the_states(monkeypatch, tmp_path, m
         assert not compare_states(model, iter_full_states(calls, TWO_SENDS), dump).equal
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_tlc_and_the_engine_agree_on_the_unedited_specification():
     assert counts(tlc("ks", TWO_SENDS)) == counts(engine("ks", TWO_SENDS))

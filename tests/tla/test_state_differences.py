@@ -23,7 +23,7 @@ def compare_with_tlc(capsys, *arguments):
     return code, json.loads(capsys.readouterr().out)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_specification_that_delivers_too_early_has_extra_states(monkeypatch, capsys):
     """TLC ends at its violation; the sets are compared all the same."""
     mutate_specification(monkeypatch, "RST", GUARD, "Ready(packet) == TRUE")
@@ -36,7 +36,7 @@ def test_a_specification_that_delivers_too_early_has_extra_states(monkeypatch, c
     assert last.startswith("Receive, which the Python model does not do: DELIV becomes <<")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_specification_that_waits_for_ever_lacks_states_of_the_model(monkeypatch, capsys):
     mutate_specification(monkeypatch, "RST", GUARD, "Ready(packet) == FALSE")
     code, document = compare_with_tlc(capsys)
@@ -47,7 +47,7 @@ def test_a_specification_that_waits_for_ever_lacks_states_of_the_model(monkeypat
     assert send.startswith("send 1.1 to ") and receipt.startswith("receive 1.1 at ") and "DELIV becomes <<" in receipt
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_two_violations_do_not_keep_the_states_from_being_compared(capsys):
     """The variant RST-1c violates causal order in both the model and the specification, which have the same states."""
     code, document = compare_with_tlc(capsys, "--reading", "RST-1c")

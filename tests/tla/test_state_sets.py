@@ -16,7 +16,7 @@ from tests.common.support.tla_runs import MODELS, counts, needs_java, properties
 pytestmark = needs_java
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize(
     ("bounds", "expected"),
@@ -32,7 +32,7 @@ def test_the_state_sets_are_equal_and_have_the_known_size(model, bounds, expecte
     assert (sets.common, sets.only_ours, sets.only_tlc) == (expected[1], 0, 0)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("model", SPEC_MODULES)
 def test_the_state_sets_of_every_specification_are_equal_for_three_sends(model):
     form = load_model(model).model
@@ -41,7 +41,7 @@ def test_the_state_sets_of_every_specification_are_equal_for_three_sends(model):
     assert sets.equal and sets.common == tlc.distinct_states
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("model", "readings"),
     [

@@ -64,7 +64,7 @@ def test_a_correct_algorithm_implements_causal_multicast_and_delivers_everything
     assert sum(count.states or 0 for count in tlc_result.coverage) == tlc_result.distinct_states
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_an_algorithm_that_loses_causal_order_does_not_implement_causal_multicast():
     tlc_result = tlc("rst", TWO_SENDS, "RST-1c", (), temporal=list_temporal_formulas("rst"))
     assert (tlc_result.violated, tlc_result.violated_property) == ("ImplementsCausalMulticast", "CausalOrder")
@@ -75,7 +75,7 @@ def test_an_algorithm_that_loses_causal_order_does_not_implement_causal_multicas
     assert replay_counterexample("rst", TWO_SENDS, "RST-1c", tlc_result) == "there"
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_deadlock_gives_a_finite_liveness_counterexample():
     tlc_result = tlc("rst", SELF_ADDRESSED, "RST-3c", ("CausalOrder",), temporal=list_temporal_formulas("rst"))
     assert (tlc_result.violated, tlc_result.exit_code, tlc_result.loop) == ("EveryMessageIsDelivered", 11, None)
@@ -104,7 +104,7 @@ def test_without_fairness_of_each_step_a_token_goes_round_for_ever(monkeypatch):
     assert replay_counterexample("serialised-broadcast", bounds, "", tlc_result) == "gone"
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_the_symmetry_orbits_of_tlc_cover_all_states_of_the_engine(tmp_path):
     dump = tmp_path / "states.dump"
     tlc_result = tlc("jang", TWO_SENDS, "", ("CausalOrder", "Delivery"), symmetry=True, dump=dump)
@@ -118,7 +118,7 @@ def test_the_symmetry_orbits_of_tlc_cover_all_states_of_the_engine(tmp_path):
     assert rows == {"verdict": True, "distinct states": None, "transitions": None, "depth": True}
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_with_symmetry_a_counterexample_replays_and_is_shortest():
     tlc_result = tlc("rst", TWO_SENDS, "RST-1c", ("CausalOrder",), symmetry=True)
     assert (tlc_result.violated, tlc_result.trace_length) == ("CausalOrder", 4)
@@ -127,7 +127,7 @@ def test_with_symmetry_a_counterexample_replays_and_is_shortest():
 
 @pytest.mark.parametrize(
     ("readings", "verdict", "code"),
-    [pytest.param("", "incomplete", 3, marks=pytest.mark.sweep), ("RST-1c", "violated", 12)],
+    [pytest.param("", "incomplete", 3, marks=pytest.mark.external), ("RST-1c", "violated", 12)],
 )
 def test_random_walks_find_a_violation_or_prove_nothing(readings, verdict, code):
     bounds = Bounds(processes=3, sends=4)

@@ -49,15 +49,15 @@ class ForgetsToPurge(KS):
         return step._replace(state=step.state._replace(LOG=log))
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_run_of_the_model_is_one_of_the_specification():
     found = validate_trace(calls_of("ks", "", THREE_SENDS), THREE_SENDS, TRIANGLE)
     assert (found.refused, found.exit_code, found.steps) == (None, 0, 5)
     assert found.explanation == "the specification allows the run: all 5 steps"
 
 
-@pytest.mark.sweep
-@pytest.mark.parametrize("model", sweep_except(SPEC_MODULES, ["centralised"]))
+@pytest.mark.external
+@pytest.mark.parametrize("model", sweep_except(SPEC_MODULES, ["centralised"], mark=pytest.mark.external))
 def test_a_random_run_of_every_model_is_one_of_its_specification(model):
     """Models that accept every packet on arrival get FIFO channels: a specification cannot tell equal packets apart.
 
@@ -72,7 +72,7 @@ def test_a_random_run_of_every_model_is_one_of_its_specification(model):
     assert (found.exit_code, found.steps) == (0, len(schedule)), found.explanation
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_run_of_many_sends_of_one_process_is_followed_to_its_end():
     """Each message nests all earlier ones in its causal past. Written out without sharing, the last would hold 2^24."""
     bounds = Bounds(3, 25)
@@ -82,7 +82,7 @@ def test_a_run_of_many_sends_of_one_process_is_followed_to_its_end():
     assert found.explanation == "the specification allows the run: all 27 steps"
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_wrong_edit_of_the_model_is_noticed_at_the_step_that_shows_it():
     calls = ModelCalls(replace(load_model("ks"), model=ForgetsToPurge()), THREE_SENDS)
     found = validate_trace(calls, THREE_SENDS, TRIANGLE)
@@ -90,7 +90,7 @@ def test_a_wrong_edit_of_the_model_is_noticed_at_the_step_that_shows_it():
     assert found.explanation.startswith("the specification does not allow step 3 (send 3.1 to 2): LOG[3] has ")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_shortest_counterexample_is_one_of_the_specification(tmp_path, capsys):
     calls = calls_of("rst", "RST-2b", THREE_SENDS)
     (broken,) = explore(calls, THREE_SENDS, ("CausalOrder",)).properties

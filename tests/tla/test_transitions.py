@@ -71,27 +71,29 @@ def compare_graphs(model, sends, folder, readings="", settings="", other=None):
     return found, compare_transitions(ours, bounds, graph)
 
 
-@pytest.mark.parametrize(("model", "settings"), sweep_except(MAIN_MODELS, lambda case: case[0] == "rst"))
+@pytest.mark.parametrize(
+    ("model", "settings"), sweep_except(MAIN_MODELS, lambda case: case[0] == "rst", mark=pytest.mark.external)
+)
 def test_every_labelled_transition_is_the_same(model, settings, tmp_path):
     found, sets = compare_graphs(model, 2, tmp_path, settings=settings)
     assert (sets.common, sets.only_ours, sets.only_tlc) == (found.transitions, 0, 0)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(("model", "settings"), MAIN_MODELS)
 def test_every_labelled_transition_of_three_sends_is_the_same(model, settings, tmp_path):
     found, sets = compare_graphs(model, 3, tmp_path, settings=settings)
     assert sets.common == found.transitions and sets.equal
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("model", [model for model in SPEC_MODULES if model not in dict(MAIN_MODELS)])
 def test_every_labelled_transition_of_any_specification_is_the_same(model, tmp_path):
     found, sets = compare_graphs(model, 2, tmp_path)
     assert sets.common == found.transitions and sets.equal
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_another_reading_has_other_transitions_and_an_example_says_which(tmp_path):
     """TLC and the engine get different readings of Jang's algorithm. The report names the differing variable, CI."""
     _, sets = compare_graphs("jang", 2, tmp_path, readings="J-7b", other="J-7a")
@@ -99,7 +101,7 @@ def test_another_reading_has_other_transitions_and_an_example_says_which(tmp_pat
     assert sets.examples[0].startswith("only in precede: ") and "CI becomes" in " ".join(sets.examples)
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize(("model", "readings"), [("cykas", "CY-4b"), ("isolated-buffers", "IB-2b")])
 def test_the_transitions_of_held_back_and_evicted_messages_are_the_same(model, readings, tmp_path):
     found, sets = compare_graphs(model, 3, tmp_path, readings=readings)

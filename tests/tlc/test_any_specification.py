@@ -101,7 +101,7 @@ CASES = {
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 @pytest.mark.parametrize("case", CASES)
 def test_each_outcome_has_its_exit_code_and_its_words(case, capsys):
     body, config, options, code, words = CASES[case]
@@ -112,7 +112,7 @@ def test_each_outcome_has_its_exit_code_and_its_words(case, capsys):
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 def test_python_checks_a_specification_with_a_library():
     write_module(COUNTER, name="Counter")
     Path("lib").mkdir()
@@ -124,7 +124,7 @@ def test_python_checks_a_specification_with_a_library():
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 def test_the_commands_of_the_folder_of_specifications_work_as_typed():
     folder = Path(str(resources.files("precede.tla")))
     commands = (folder / "README.md").read_text().split("```")[1].splitlines()[1:]

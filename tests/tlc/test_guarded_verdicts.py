@@ -18,7 +18,7 @@ from precede.checker.tlc.output import parse_saved_output
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla"
-sweep = pytest.mark.sweep
+sweep = pytest.mark.external
 
 
 @needs_java

@@ -52,7 +52,7 @@ def running_command(java, tmp_path):
     ours.communicate()
 
 
-@pytest.mark.parametrize("asked", [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("asked", [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.external)])
 def test_results_are_printed_at_once_and_a_signal_stops_all_processes(running_command, tmp_path, asked):
     assert running_command.stdout.readline().split()[:2] == ["run", "readings"]
     assert running_command.stdout.readline().split()[:2] == [SMALL.name, "holds"]

@@ -1,4 +1,4 @@
-"""Marks most cases of a parametrised test as slow (`sweep`), so that only a few run by default."""
+"""Marks most cases of a parametrised test as long, so that only a few run by default."""
 
 from __future__ import annotations
 
@@ -8,15 +8,17 @@ from typing import Any
 import pytest
 
 
-def sweep_except(cases: Iterable[Any], kept: Container[Any] | Callable[[Any], bool]) -> list[Any]:
-    """Return the cases, marking those not in `kept` as slow. It is an error to keep all or none."""
+def sweep_except(
+    cases: Iterable[Any], kept: Container[Any] | Callable[[Any], bool], mark: Any = pytest.mark.slow
+) -> list[Any]:
+    """Return the cases, with the mark on those not in `kept`. It is an error to keep all or none."""
     is_kept = kept if callable(kept) else kept.__contains__
-    marked = [case if is_kept(case) else mark_slow(case) for case in cases]
+    marked = [case if is_kept(case) else mark_slow(case, mark) for case in cases]
     assert 0 < sum(isinstance(case, type(pytest.param())) for case in marked) < len(marked)
     return marked
 
 
-def mark_slow(case: Any) -> Any:
-    """Return a test case, a value or a tuple of values, with the mark `sweep`."""
+def mark_slow(case: Any, mark: Any = pytest.mark.slow) -> Any:
+    """Return a test case, a value or a tuple of values, with the mark."""
     values = case if isinstance(case, tuple) else (case,)
-    return pytest.param(*values, marks=pytest.mark.sweep)
+    return pytest.param(*values, marks=mark)

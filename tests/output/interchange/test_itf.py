@@ -67,7 +67,7 @@ def test_every_committed_trace_round_trips(tmp_path):
         assert replace(round_trip(trace, tmp_path), tool=trace.tool, digest=trace.digest) == trace, file.stem
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_file_size_is_linear_in_the_number_of_steps(tmp_path):
     """Only the files of short runs have the cumulative variables, which grow with every step. Import does not need
     them."""

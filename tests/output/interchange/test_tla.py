@@ -114,9 +114,9 @@ def test_a_name_that_tla_does_not_allow_is_refused():
         to_tla(refutation_trace("KS-6c"), "my-run")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 @needs_java
-@pytest.mark.parametrize("name", [pytest.param("KS-6c", marks=pytest.mark.sweep), "PRS-5"])
+@pytest.mark.parametrize("name", [pytest.param("KS-6c", marks=pytest.mark.external), "PRS-5"])
 def test_tlc_follows_the_module_to_its_end(name, tmp_path):
     trace = refutation_trace(name)
     write_trace(trace, tmp_path / "kept.json")
@@ -135,7 +135,7 @@ def long_run(sends: int, kind: str = "ks"):
     return record_trace(calls, calls.bounds, tuple(schedule))
 
 
-@pytest.mark.parametrize("model", [pytest.param("ks", marks=pytest.mark.sweep), "ks-complement"])
+@pytest.mark.parametrize("model", [pytest.param("ks", marks=pytest.mark.external), "ks-complement"])
 def test_the_module_size_is_linear_in_the_number_of_steps(model):
     short, long = (len(to_tla(long_run(sends, model), "Kept")[0]) for sends in (24, 48))
     assert long < 2.5 * short < 250_000
@@ -144,7 +144,7 @@ def test_the_module_size_is_linear_in_the_number_of_steps(model):
 @needs_java
 @pytest.mark.parametrize(
     ("name", "invariant"),
-    [("C-B-1-RST-1b", "CausalOrder"), pytest.param("KS-2a", "RedundantInState", marks=pytest.mark.sweep)],
+    [("C-B-1-RST-1b", "CausalOrder"), pytest.param("KS-2a", "RedundantInState", marks=pytest.mark.external)],
 )
 def test_tlc_sees_the_violation_in_the_module(name, invariant, tmp_path):
     trace = refutation_trace(name)
@@ -158,7 +158,7 @@ def test_tlc_sees_the_violation_in_the_module(name, invariant, tmp_path):
 
 
 @needs_java
-@pytest.mark.sweep
+@pytest.mark.external
 def test_the_operators_on_flat_pasts_fit_into_every_specification(tmp_path):
     """TLA+'s parser SANY must accept `FLAT_OPERATORS`, the exported definitions of causal pasts, in a module that
     extends any of the specifications."""
@@ -175,7 +175,7 @@ def test_the_operators_on_flat_pasts_fit_into_every_specification(tmp_path):
 
 
 @needs_java
-@pytest.mark.parametrize("kind", [pytest.param("faults", marks=pytest.mark.sweep), "hostile"])
+@pytest.mark.parametrize("kind", [pytest.param("faults", marks=pytest.mark.external), "hostile"])
 def test_a_run_without_a_specification_is_a_module_that_tla_parses(kind, tmp_path):
     evil = '---- MODULE x ----\n"\\ EXTENDS {'
     trace = (

@@ -25,7 +25,7 @@ def course(tmp_path_factory):
     return folder.as_uri()
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_on_a_phone_each_lesson_pauses_until_its_question_is_answered(browser, course):
     with phone_screen(browser):
         requested_urls(browser)
@@ -43,7 +43,7 @@ def test_on_a_phone_each_lesson_pauses_until_its_question_is_answered(browser, c
     assert all(address.startswith((course, "data:")) for address in requested_urls(browser))
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_the_runs_do_what_the_lessons_say(browser, course):
     for number, step, selector, said in [
         (2, 2, ".reason", "cancel waits at Bob: invite, which its sender had sent before, has not arrived yet."),
@@ -78,7 +78,7 @@ def test_an_unwritable_folder_gives_a_one_line_error(tmp_path, capsys):
     assert capsys.readouterr().err.count("\n") == 1
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_lesson_4_draws_its_vectors_and_keeps_envelopes_off_other_lines(browser, course):
     browser.get(f"{course}/lesson-4.html#step=2")
     stamps = [stamp.text for stamp in find(browser, ".canvas .stamp") if stamp.is_displayed()]

@@ -118,7 +118,7 @@ def test_the_explanation_says_why_a_fact_is_redundant():
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_trace_from_an_audit_is_checked_without_a_model(tmp_path, capsys):
     lines = [
         {"process": "a", "kind": "send", "message": "m1", "destinations": ["c"]},

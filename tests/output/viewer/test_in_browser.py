@@ -164,7 +164,7 @@ def count_layouts(browser):
     return next(metric["value"] for metric in found if metric["name"] == "LayoutCount")
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_735_steps_are_drawn_once_and_a_step_changes_little_of_the_diagram(opened, browser):
     trace = random_trace("bss", Bounds(5, 200, dests="broadcast"), 735)
     assert len(trace.steps) == 735

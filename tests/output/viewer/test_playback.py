@@ -200,7 +200,7 @@ def test_a_run_and_its_repair_stand_side_by_side(opened, rst_1b):
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_three_commands_show_that_rst_waits_where_null_does_not(browser, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write_trace(triangle_run("null"), "null.json")
@@ -236,7 +236,7 @@ def test_a_recorded_program_can_branch_only_if_the_user_names_it(opened, tmp_pat
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_a_branch_can_violate_total_order(opened):
     bounds = Bounds(4, 2)
     sends = tuple(SendEvent(p, frozenset({3, 4})) for p in (1, 2))
@@ -251,7 +251,7 @@ def test_a_branch_can_violate_total_order(opened):
         assert bool(find(browser, ".verdict")) == is_violated
 
 
-@pytest.mark.sweep
+@pytest.mark.external
 def test_every_committed_run_plays_to_its_end_and_into_a_branch(opened, browser):
     walk = """const seen = [], key = (key) => document.dispatchEvent(new KeyboardEvent('keydown', {key}));
         const look = () => seen.push(document.body.innerText, document.querySelector('.canvas').innerHTML);

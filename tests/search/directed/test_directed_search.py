@@ -90,8 +90,8 @@ def test_runs_without_a_delivery_are_no_evidence_for_an_order_of_deliveries(
     ("name", "processes", "sends", "after"),
     [
         ("Capped", 3, 6, {(2, 5), (3, 5)}),
-        pytest.param("Hasty", 4, 6, {(2, 5), (3, 5)}, marks=pytest.mark.sweep),
-        pytest.param("Tired", 5, 6, {(5, 4)}, marks=pytest.mark.sweep),  # some 2,000 runs
+        pytest.param("Hasty", 4, 6, {(2, 5), (3, 5)}, marks=pytest.mark.slow),
+        pytest.param("Tired", 5, 6, {(5, 4)}, marks=pytest.mark.slow),  # some 2,000 runs
     ],
 )
 def test_a_planted_bug_is_found_and_shrunk(name: str, processes: int, sends: int, after: set[tuple[int, int]]) -> None:
@@ -106,7 +106,7 @@ def test_a_planted_bug_is_found_and_shrunk(name: str, processes: int, sends: int
     assert replay(found.trace, model).violation == "there"
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "0-ks-differences-readings3-settings3-processes=5, sends=6, channel=fifo-CausalOrder",
     "0-chains-two-readings4-settings4-processes=5, sends=6-CausalOrder",
     "0-sa-readings6-settings6-processes=4, sends=5, dests=unicast, channel=fifo-CausalOrder",
@@ -141,7 +141,7 @@ def test_violated_readings_are_found_among_five_processes(
     assert trace.bounds.processes <= 4
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_finding_no_violation_gives_the_verdict_incomplete() -> None:
     result = find_violations(load_model("ks"), Bounds(4, 5), ("CausalOrder", "Minimality", "Delivery"), runs=200)
     assert (result.verdict, result.exit_code, result.violations) == ("incomplete", 3, {})
@@ -163,7 +163,7 @@ def test_a_loss_leaves_a_message_undelivered() -> None:
         "mattern-fuenfrocken",
         "separators",
         "ks@any",
-        pytest.param("serialised-multicast", marks=pytest.mark.sweep),
+        pytest.param("serialised-multicast", marks=pytest.mark.slow),
     ],
 )
 def test_cached_and_uncached_model_calls_give_the_same_walks(model: str) -> None:
@@ -215,7 +215,7 @@ def first_violation_step(loaded: Any, bounds: Bounds, schedule: tuple[Event, ...
 COMMAND = "import sys; from precede.checker.cli import run; sys.exit(run(sys.argv[1:]))"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_seed_gives_the_same_runs_everywhere(tmp_path: Path) -> None:
     """The results are equal under two hash seeds, although these change the iteration order of sets of strings."""
     answers = []

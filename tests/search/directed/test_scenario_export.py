@@ -63,7 +63,7 @@ def test_exploring_the_scenario_finds_the_violation_in_as_few_steps(file: Path) 
     assert found.trace_length is not None and found.trace_length <= len(trace.steps)
 
 
-@pytest.mark.sweep(
+@pytest.mark.fuzz(
     "ks-unordered",
     "ks-fifo",
     "ks-fifo-delivery",
@@ -150,7 +150,7 @@ def test_the_command_of_a_scenario_shows_the_violation_again(
     assert check_and_reproduce(tmp_path, *arguments) == (code, code)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("channel", ["unordered", "fifo", "fifo-delivery"])
 @pytest.mark.parametrize("model", sorted(CATALOG))
 def test_the_command_shows_the_violation_of_every_model_channel_and_fault(

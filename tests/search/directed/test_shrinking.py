@@ -89,7 +89,7 @@ def test_unneeded_processes_and_destinations_are_removed(name: str, after: tuple
     assert run_shrinker(read_trace(file)).after == after
 
 
-@pytest.mark.sweep("1-ks-KS-2a-Minimality-after4", "2-ks-KS-2a-Minimality-after4")
+@pytest.mark.slow("1-ks-KS-2a-Minimality-after4", "2-ks-KS-2a-Minimality-after4")
 @pytest.mark.parametrize(
     ("model", "reading", "property", "after"),
     [
@@ -115,7 +115,7 @@ def test_a_long_run_of_five_processes_becomes_a_short_one(
     [
         ("rst", "RST-1b", "CausalOrder", 1, (3, 2, 4, 3), (3, 2, 4, 3)),
         ("ks", "KS-6c", "CausalOrder", 8, (3, 2, 4, 4), (3, 2, 3, 3)),
-        pytest.param("ks", "KS-2a", "Minimality", 4, (3, 4, 8, 4), (3, 3, 5, 5), marks=pytest.mark.sweep),
+        pytest.param("ks", "KS-2a", "Minimality", 4, (3, 4, 8, 4), (3, 3, 5, 5), marks=pytest.mark.slow),
     ],
 )
 def test_exploration_proves_minimality_or_improves_on_local_shrinking(

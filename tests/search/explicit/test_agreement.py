@@ -55,7 +55,7 @@ BROKEN_BY_CHANNEL = [(*broken, channel) for broken in BROKEN for channel in ASYN
 QUICK = [("rst", "RST-2b", "fifo-arrival")]
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "reading", "channel"), sweep_except(BROKEN_BY_CHANNEL, QUICK))
 def test_the_engine_agrees_with_the_reference_explorer_on_broken_readings(
     model: str, reading: str, channel: str
@@ -67,7 +67,7 @@ def test_the_engine_agrees_with_the_reference_explorer_on_broken_readings(
     )
 
 
-@pytest.mark.sweep("RST-3d-network", "RST-3b-network", "RST-3b-at-send", "RST-3c-network", "RST-3d-at-send")
+@pytest.mark.slow("RST-3d-network", "RST-3b-network", "RST-3b-at-send", "RST-3c-network", "RST-3d-at-send")
 @pytest.mark.parametrize("self_addressed", ["network", "at-send"])
 @pytest.mark.parametrize("reading", ["RST-3b", "RST-3c", "RST-3d"])
 def test_the_engine_agrees_with_the_reference_explorer_on_self_addressed_messages(

@@ -42,7 +42,7 @@ def run_check(problem: str, workers: int) -> tuple[dict[str, object], list[objec
     return result.json | {"seconds": 0, "peak_memory_bytes": 0}, list(result.trace.steps if result.trace else ())
 
 
-@pytest.mark.sweep("graded", "faults", "signals", "widened", "rendezvous", "fingerprints", "limit")
+@pytest.mark.slow("graded", "faults", "signals", "widened", "rendezvous", "fingerprints", "limit")
 @pytest.mark.parametrize("problem", PROBLEMS)
 def test_one_two_and_eight_workers_give_the_same_result(problem: str, monkeypatch: pytest.MonkeyPatch) -> None:
     usual, usual_steps = run_check(problem, 1)
@@ -56,7 +56,7 @@ def test_one_two_and_eight_workers_give_the_same_result(problem: str, monkeypatc
     assert log.merged > 1
 
 
-@pytest.mark.sweep(*map(str, range(3, 25)), "1")
+@pytest.mark.slow(*map(str, range(3, 25)), "1")
 @pytest.mark.parametrize("seed", range(1, 25))
 def test_large_levels_in_eight_shards_agree_with_the_reference(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     shrink_blocks(monkeypatch, 4, 2)

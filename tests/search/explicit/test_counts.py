@@ -28,11 +28,11 @@ def check_claims(model: str, bounds: Bounds, *readings: str) -> Result:
     ("bounds", "states", "transitions", "local_states", "packets"),
     [
         (Bounds(processes=3, sends=3), 8_757, 17_634, 2_340, 876),
-        pytest.param(Bounds(processes=3, sends=4), 156_000, 352_785, 28_131, 9_360, marks=pytest.mark.sweep),
+        pytest.param(Bounds(processes=3, sends=4), 156_000, 352_785, 28_131, 9_360, marks=pytest.mark.slow),
         pytest.param(
-            Bounds(processes=3, sends=4, channel="fifo"), 156_000, 352_785, 28_131, 9_360, marks=pytest.mark.sweep
+            Bounds(processes=3, sends=4, channel="fifo"), 156_000, 352_785, 28_131, 9_360, marks=pytest.mark.slow
         ),
-        pytest.param(Bounds(processes=4, sends=3), 581_301, 1_567_512, 63_296, 24_624, marks=pytest.mark.sweep),
+        pytest.param(Bounds(processes=4, sends=3), 581_301, 1_567_512, 63_296, 24_624, marks=pytest.mark.slow),
         (Bounds(processes=4, sends=3, dests="unicast"), 7_069, 13_632, 1_988, 660),
         (Bounds(processes=3, sends=4, dests="broadcast"), 9_305, 23_469, 1_185, 444),
     ],
@@ -46,7 +46,7 @@ def test_every_claim_holds_and_the_counts_are_known(
     assert (result.local_states, result.packets) == (local_states, packets)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
 @pytest.mark.parametrize(
@@ -70,11 +70,11 @@ def test_every_claim_holds_at_the_largest_bounds(
         ("rst", "RST-1b", 3, {"CausalOrder": 4}),
         ("rst", "RST-1c", 3, {"CausalOrder": 4}),
         pytest.param(
-            "rst", "RST-2b", 4, {"CausalOrder": 6, "Delivery": 8, "NoNeedlessDelay": 8}, marks=pytest.mark.sweep
+            "rst", "RST-2b", 4, {"CausalOrder": 6, "Delivery": 8, "NoNeedlessDelay": 8}, marks=pytest.mark.slow
         ),
         ("ks", "KS-2a", 3, {"Minimality": 5}),
         ("ks", "KS-10b", 3, {"Minimality": 4}),
-        pytest.param("ks", "KS-16b", 4, {"Minimality": 6}, marks=pytest.mark.sweep),
+        pytest.param("ks", "KS-16b", 4, {"Minimality": 6}, marks=pytest.mark.slow),
         ("jang", "J-1b", 3, {"Minimality": 2}),
         ("jang", "J-2c", 3, {"Minimality": 2}),
         ("jang", "J-7b", 3, {"Minimality": 4}),
@@ -88,7 +88,7 @@ def test_a_broken_reading_is_found_with_a_shortest_run(
     assert {p.name: p.trace_length for p in result.properties if p.witness} == violated
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_in_place_deletion_in_jang_r5_violates_minimality_from_five_sends_on() -> None:
     """Under reading J-3a, step R5 of Jang's algorithm deletes entries in place, which leaves redundant information."""
     assert check_claims("jang", Bounds(processes=3, sends=4), "J-3a").verdict == "holds"

@@ -30,8 +30,8 @@ from tests.common.support.state_searches import assert_counterexamples_replay, c
 @pytest.mark.parametrize(
     ("model", "bounds", "readings"),
     [
-        pytest.param("rst", Bounds(processes=3, sends=4), (), marks=pytest.mark.sweep),
-        pytest.param("ks", Bounds(processes=3, sends=3, channel="fifo"), ("KS-2a",), marks=pytest.mark.sweep),
+        pytest.param("rst", Bounds(processes=3, sends=4), (), marks=pytest.mark.slow),
+        pytest.param("ks", Bounds(processes=3, sends=3, channel="fifo"), ("KS-2a",), marks=pytest.mark.slow),
         ("jang", Bounds(processes=3, sends=3), ("J-8b",)),
         ("rst", Bounds(processes=3, sends=3), ("RST-1b",)),
         ("gk", Bounds(processes=3, sends=2), ()),

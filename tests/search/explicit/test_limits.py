@@ -39,7 +39,7 @@ def run_search(search: str, limits: Limits, on_progress: Any = None, bounds: Bou
     return explore(calls, bounds, ("CausalOrder", "Delivery"), search=search, limits=limits, on_progress=on_progress)
 
 
-@pytest.mark.parametrize("search", ["bfs", pytest.param("dfs", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("search", ["bfs", pytest.param("dfs", marks=pytest.mark.slow)])
 def test_the_limit_of_states_ends_in_incomplete_with_the_counts_so_far(search: str) -> None:
     result = run_search(search, Limits(states=5000))
     assert (result.verdict, result.complete, result.exit_code) == ("incomplete", False, 3)
@@ -48,7 +48,7 @@ def test_the_limit_of_states_ends_in_incomplete_with_the_counts_so_far(search: s
     assert {p.verdict for p in result.properties} == {"incomplete"}
 
 
-@pytest.mark.parametrize("search", ["bfs", "dfs", pytest.param("random", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("search", ["bfs", "dfs", pytest.param("random", marks=pytest.mark.slow)])
 def test_the_time_limit_ends_in_incomplete(search: str) -> None:
     run_search(search, Limits(states=100), bounds=Bounds(processes=2, sends=1))  # compiles the kernels
     result = run_search(search, Limits(seconds=0.2))
@@ -103,8 +103,8 @@ def test_the_search_ends_when_every_property_is_decided() -> None:
     assert result.stopped == "every requested property is decided"
 
 
-@pytest.mark.sweep
-@pytest.mark.parametrize("kind", ["start", pytest.param("property", marks=pytest.mark.sweep)])
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["start", pytest.param("property", marks=pytest.mark.slow)])
 def test_a_hang_before_the_first_step_is_stopped_at_the_time_limit(kind: str) -> None:
     def forever(**values: Any) -> Any:
         while True:
@@ -162,7 +162,7 @@ def test_results_do_not_depend_on_the_hash_seed() -> None:
     assert run_program(PYTHONHASHSEED="1") == run_program(PYTHONHASHSEED="2")
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_without_a_writable_cache_folder_the_result_is_the_same_and_says_so(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("not a folder")
     result = run_program(PRECEDE_CACHE_DIR=str(tmp_path / "file"))

@@ -186,7 +186,7 @@ CASES = [(name, *start) for name in PROBLEMS for start in STARTS]
 
 
 @pytest.mark.parametrize(
-    ("name", "start", "workers"), [c if c in QUICK else pytest.param(*c, marks=pytest.mark.sweep) for c in CASES]
+    ("name", "start", "workers"), [c if c in QUICK else pytest.param(*c, marks=pytest.mark.slow) for c in CASES]
 )
 def test_verdicts_counts_labels_and_counterexamples_are_the_same(name, start, workers, monkeypatch) -> None:
     model, options = PROBLEMS[name]
@@ -198,7 +198,7 @@ def test_verdicts_counts_labels_and_counterexamples_are_the_same(name, start, wo
 
 
 @pytest.mark.parametrize("limit", [{}, {"max_states": 300}], ids=["complete", "stopped"])
-@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("start", ["fork", pytest.param("spawn", marks=pytest.mark.slow)])
 def test_merging_blocks_while_a_kernel_runs_changes_no_result(start, limit, monkeypatch) -> None:
     collect, early = parallel_calls.ParallelCaller.collect, []
 
@@ -273,7 +273,7 @@ def test_the_error_of_a_model_is_that_of_the_first_failing_call(monkeypatch) -> 
     assert len(messages) == 1 and log.has_given_up and not log.survivors()
 
 
-@pytest.mark.sweep("WritesToDescriptor")
+@pytest.mark.slow("WritesToDescriptor")
 @pytest.mark.parametrize("model", ["Prints", "WritesToDescriptor"])
 def test_a_model_prints_as_in_one_process(model, monkeypatch, capfd) -> None:
     log = force_workers(monkeypatch)
@@ -295,7 +295,7 @@ def test_a_model_that_changes_a_variable_changes_it_in_this_process(monkeypatch)
     assert seen == with_workers != set() and log.has_given_up
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_a_killed_worker_does_not_change_the_result(monkeypatch) -> None:
     log = force_workers(monkeypatch)
     assert run_check("models.py:DiesInWorker", 2) == run_check("models.py:DiesInWorker", 1)
@@ -308,7 +308,7 @@ def test_a_broken_contract_counts_even_if_only_a_worker_sees_it(monkeypatch) -> 
         run_check("models.py:ImpureInWorker", 2, engine="states", dests="multicast")
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_spawned_workers_whose_results_differ_are_not_used(monkeypatch) -> None:
     log = force_workers(monkeypatch, "spawn")
     monkeypatch.setattr(parallel_calls, "COMPARED_BLOCKS", 1)
@@ -316,7 +316,7 @@ def test_spawned_workers_whose_results_differ_are_not_used(monkeypatch) -> None:
     assert log.has_given_up
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_copy_of_a_model_in_a_spawned_worker_is_called_only_once_too() -> None:
     source = Path(precede.models.ks.__file__).read_text("utf-8").replace("\nfrom .", "\nfrom precede.models.")
     Path("own.py").write_text(source, "utf-8")
@@ -363,7 +363,7 @@ def assert_session_ends(leader: int) -> None:
     assert not members()
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_spawned_workers_get_the_classes_of_a_script_and_do_not_run_it_again() -> None:
     Path("helper.py").write_text("open('runs', 'a').write('helper ')\nLIMIT = 0\n")
     code = f"""{MODELS}
@@ -385,7 +385,7 @@ print(one == two, one["verdict"], pool.merged > 3, pool.has_given_up)
     assert Path("runs").read_text() == "helper script "
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("start", ["fork", "spawn"])
 def test_a_model_that_ends_python_is_reported_as_in_one_process(start) -> None:
     alone, shared = (start_command("Exits", start, "--workers", workers) for workers in "12")
@@ -394,7 +394,7 @@ def test_a_model_that_ends_python_is_reported_as_in_one_process(start) -> None:
     assert_session_ends(shared.pid)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("start", ["fork", "spawn"])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_a_signal_ends_a_hanging_model_as_in_one_process_and_leaves_no_worker(start, number) -> None:
@@ -414,7 +414,7 @@ def test_a_signal_ends_a_hanging_model_as_in_one_process_and_leaves_no_worker(st
     assert outcomes[0] == outcomes[1] and outcomes[0][1] == (number != signal.SIGKILL)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_time_limit_ends_a_model_that_hangs_in_a_worker(monkeypatch) -> None:
     log = force_workers(monkeypatch)
     run_check("rst", 1, engine="states")  # loads the kernels

@@ -22,7 +22,7 @@ from precede.checker.tlc import compare_results, require_expressible, run_tlc
 from precede.models.catalog import CATALOG
 from tests.common.oracles.reference_explorer import ReferenceExplorer, to_direct_state
 
-pytestmark = pytest.mark.sweep
+pytestmark = pytest.mark.slow
 
 
 DIRECT = tuple(name for name, model in CATALOG.items() if model().direct)

@@ -48,7 +48,7 @@ def explore_orbits(model: Any, bounds: Bounds, *properties: str) -> Result:
     return explore(calls, bounds, properties or ALL_PROPERTIES, keep="orbits")
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "processes=3, sends=3-1486-8757-17634-2340-876-rst--1",
     "processes=3, sends=3-1486-8757-17634-2340-876-ks--1",
     "processes=3, sends=3-1486-8757-17634-2340-876-jang--1",
@@ -67,7 +67,7 @@ def explore_orbits(model: Any, bounds: Bounds, *properties: str) -> Result:
     [
         (Bounds(processes=3, sends=2), 88, 484, 801, 219, 96),
         (Bounds(processes=3, sends=3), 1_486, 8_757, 17_634, 2_340, 876),
-        pytest.param(Bounds(processes=3, sends=4), 26_097, 156_000, 352_785, 28_131, 9_360, marks=pytest.mark.sweep),
+        pytest.param(Bounds(processes=3, sends=4), 26_097, 156_000, 352_785, 28_131, 9_360, marks=pytest.mark.slow),
         pytest.param(
             Bounds(processes=3, sends=4, channel="fifo"),
             26_097,
@@ -75,9 +75,9 @@ def explore_orbits(model: Any, bounds: Bounds, *properties: str) -> Result:
             352_785,
             28_131,
             9_360,
-            marks=pytest.mark.sweep,
+            marks=pytest.mark.slow,
         ),
-        pytest.param(Bounds(processes=4, sends=3), 25_037, 581_301, 1_567_512, 63_296, 24_624, marks=pytest.mark.sweep),
+        pytest.param(Bounds(processes=4, sends=3), 25_037, 581_301, 1_567_512, 63_296, 24_624, marks=pytest.mark.slow),
         (Bounds(processes=4, sends=3, dests="unicast"), 324, 7_069, 13_632, 1_988, 660),
         (Bounds(processes=3, sends=4, dests="broadcast"), 1_595, 9_305, 23_469, 1_185, 444),
     ],
@@ -97,7 +97,7 @@ def test_the_orbits_add_up_to_the_counts_of_the_full_search(
 
 @pytest.mark.parametrize(
     "bounds",
-    [pytest.param(Bounds(processes=3, sends=2), marks=pytest.mark.sweep), Bounds(processes=4, sends=1)],
+    [pytest.param(Bounds(processes=3, sends=2), marks=pytest.mark.slow), Bounds(processes=4, sends=1)],
     ids=str,
 )
 def test_the_number_of_orbits_matches_brute_force_renaming(bounds: Bounds) -> None:
@@ -131,7 +131,7 @@ def renamed_message(message: Message, name: dict[int, int]) -> Message:
     return Message(name[message.sender], message.number, frozenset(name[d] for d in message.dests))
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "jang-J-8b-processes=3, sends=3",
     "rst-GK-19a-processes=3, sends=3",
     "ks-KS-2a-processes=3, sends=3",
@@ -142,7 +142,7 @@ def renamed_message(message: Message, name: dict[int, int]) -> Message:
     "jang-J-10c-processes=3, sends=3",
 )
 @pytest.mark.parametrize(
-    "bounds", [Bounds(processes=3, sends=3), pytest.param(Bounds(processes=4, sends=2), marks=pytest.mark.sweep)]
+    "bounds", [Bounds(processes=3, sends=3), pytest.param(Bounds(processes=4, sends=2), marks=pytest.mark.slow)]
 )
 @pytest.mark.parametrize(
     ("model", "reading"),

@@ -84,7 +84,7 @@ def normalise_engine_state(state: FullState, queued: bool) -> Any:
     return state.locals, frozenset(queues.items()), state.faults
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "RST-{'duplicates': 1}",
     "KS-{'duplicates': 2, 'losses': 1, 'dests': 'unicast'}",
     "KS-{'duplicates': 1, 'channel': 'fifo'}",
@@ -120,7 +120,7 @@ def test_states_transitions_and_shortest_violations_match_the_reference(model: M
     assert lengths == expected
 
 
-@pytest.mark.parametrize("search", ["bfs", pytest.param("dfs", marks=pytest.mark.sweep)])
+@pytest.mark.parametrize("search", ["bfs", pytest.param("dfs", marks=pytest.mark.slow)])
 def test_a_fair_cycle_without_delivery_is_a_lasso_with_exit_code_13(search: str) -> None:
     calls = calls_of(Token(held_to="receive", ring=True), {"sends": 1, "dests": "unicast"})
     result = explore(calls, calls.bounds, ("Delivery",), search=search)

@@ -53,7 +53,7 @@ def assert_counterexamples_replay(result: Result, calls: ModelCalls) -> None:
                 run.apply(event)
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "processes=3, sends=4, dests=unicast-ks",
     "processes=4, sends=3, dests=unicast-jang",
     "processes=4, sends=3, dests=unicast-ks",
@@ -77,7 +77,7 @@ def test_full_pasts_give_exactly_the_reachable_local_states_and_packets(model: s
     assert (histories.local_states, histories.packets) == (states.local_states, states.packets)
 
 
-@pytest.mark.sweep("jang-J-8c", "prs-PRS-2b", "rst-RST-1b", "kimkim-KK-1b")
+@pytest.mark.slow("jang-J-8c", "prs-PRS-2b", "rst-RST-1b", "kimkim-KK-1b")
 @pytest.mark.parametrize(("model", "reading"), sweep_except(READINGS, lambda case: case[1] in QUICK))
 def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: str, reading: str) -> None:
     bounds = Bounds(3, 3, dests=CATALOG[model].load)
@@ -92,7 +92,7 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
         assert all(p.counts == counts[p.name] for p in histories.properties if p.name in counts)
 
 
-@pytest.mark.sweep
+@pytest.mark.fuzz
 @settings(max_examples=30, deadline=None)
 @given(
     st.builds(Direct, st.integers(0, 10**6)),
@@ -147,7 +147,7 @@ def test_states_not_determined_by_their_past_are_covered_and_noted() -> None:
     assert any("a past may have several states" in note for note in histories.notes)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_light_pasts_give_spurious_violations_for_ks() -> None:
     """KS discards obsolete entries, so a packet from another past with the same messages can mislead it."""
     bounds = Bounds(3, 4)
@@ -158,14 +158,14 @@ def test_light_pasts_give_spurious_violations_for_ks() -> None:
     assert (decided.properties[0].verdict, decided.pasts) == ("holds", "full")
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "bounds", "weight", "counts"),
     [
         ("ks", Bounds(3, 4), FULL, (28_131, 9_360, 38_820)),
-        pytest.param("ks", Bounds(4, 3), FULL, (63_296, 24_624, 83_616), marks=pytest.mark.sweep),
-        pytest.param("rst", Bounds(3, 5), LIGHT, (15_672, 14_412, 123_492), marks=pytest.mark.sweep),
-        pytest.param("rst", Bounds(4, 3), LIGHT, (19_040, 15_984, 62_784), marks=pytest.mark.sweep),
+        pytest.param("ks", Bounds(4, 3), FULL, (63_296, 24_624, 83_616), marks=pytest.mark.slow),
+        pytest.param("rst", Bounds(3, 5), LIGHT, (15_672, 14_412, 123_492), marks=pytest.mark.slow),
+        pytest.param("rst", Bounds(4, 3), LIGHT, (19_040, 15_984, 62_784), marks=pytest.mark.slow),
     ],
     ids=str,
 )

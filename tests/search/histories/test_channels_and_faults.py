@@ -69,7 +69,7 @@ def test_without_an_algorithm_only_the_network_orders_messages(channel, faults):
     assert (verdicts["Integrity"] == "holds") == ("duplicate" not in faults)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name, model in CATALOG.items() if model.joint is Model.joint])
 def test_the_engines_agree_for_every_model_channel_and_fault(name):
     usual = build_problem(name, 3, 2)
@@ -99,7 +99,7 @@ GK_READINGS = [name + letter for name, (_, reading) in CATALOG["gk"].readings().
     [
         ("GK-1a", "unordered", 3),
         *(
-            pytest.param(reading, "fifo", 3 if reading == "GK-9b" else 4, marks=pytest.mark.sweep)
+            pytest.param(reading, "fifo", 3 if reading == "GK-9b" else 4, marks=pytest.mark.slow)
             for reading in GK_READINGS
         ),
     ],

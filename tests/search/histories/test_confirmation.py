@@ -187,7 +187,7 @@ def test_labelled_steps_are_confirmed_with_and_without_random_runs(drawn: int, m
     assert not any("no run was found" in note for note in result.notes)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_the_calls_of_confirmations_and_of_an_earlier_closure_are_not_counted() -> None:
     bounds = Bounds(3, 4)
     calls = ModelCalls(load_model("ks"), bounds)
@@ -234,7 +234,7 @@ def test_an_error_in_an_unreachable_call_is_not_blamed_on_the_model(
     assert "failed on a step that may not occur in any real run" in capsys.readouterr().out
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 def test_an_error_only_under_light_pasts_leads_to_full_pasts(tmp_path: Path) -> None:
     path = tmp_path / "sure.py"
     path.write_text(SURE_OF_KS, encoding="utf-8")

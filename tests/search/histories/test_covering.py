@@ -46,7 +46,7 @@ def compute_closure(
     return closure, decoder, visited_pairs
 
 
-@pytest.mark.sweep("processes=3, sends=2-")
+@pytest.mark.slow("processes=3, sends=2-")
 @pytest.mark.parametrize("reading", ["", "KS-6c"])
 @pytest.mark.parametrize("bounds", [Bounds(3, 2), Bounds(2, 4), Bounds(3, 3, dests="unicast")])
 def test_the_closure_has_exactly_the_pairs_of_reachable_global_states(bounds: Bounds, reading: str) -> None:

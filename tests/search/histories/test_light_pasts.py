@@ -49,8 +49,8 @@ def projected_local_states(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
     ("bounds", "light", "full", "excess"),
     [
         (Bounds(3, 4), 3_603, 28_131, 0),
-        pytest.param(Bounds(4, 4, dests="unicast"), 5_324, 19_760, 0, marks=pytest.mark.sweep),
-        pytest.param(Bounds(4, 5, dests="unicast"), 26_660, 210_152, 24, marks=pytest.mark.sweep),
+        pytest.param(Bounds(4, 4, dests="unicast"), 5_324, 19_760, 0, marks=pytest.mark.slow),
+        pytest.param(Bounds(4, 5, dests="unicast"), 26_660, 210_152, 24, marks=pytest.mark.slow),
     ],
     ids=str,
 )

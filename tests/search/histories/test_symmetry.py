@@ -28,11 +28,11 @@ def represented_states(notes: tuple[str, ...]) -> int:
 @pytest.mark.parametrize(
     ("model", "bounds", "asked"),
     [
-        pytest.param("ks", Bounds(3, 4), ("CausalOrder", "Minimality"), marks=pytest.mark.sweep),
-        pytest.param("ks", Bounds(4, 2), ("CausalOrder", "Minimality"), marks=pytest.mark.sweep),
+        pytest.param("ks", Bounds(3, 4), ("CausalOrder", "Minimality"), marks=pytest.mark.slow),
+        pytest.param("ks", Bounds(4, 2), ("CausalOrder", "Minimality"), marks=pytest.mark.slow),
         ("jang", Bounds(4, 3, dests="unicast"), ("CausalOrder", "Minimality")),
-        pytest.param("rst", Bounds(3, 4), ("CausalOrder", "NoNeedlessDelay"), marks=pytest.mark.sweep),
-        pytest.param("rst", Bounds(5, 3, dests="unicast"), ("CausalOrder", "NoNeedlessDelay"), marks=pytest.mark.sweep),
+        pytest.param("rst", Bounds(3, 4), ("CausalOrder", "NoNeedlessDelay"), marks=pytest.mark.slow),
+        pytest.param("rst", Bounds(5, 3, dests="unicast"), ("CausalOrder", "NoNeedlessDelay"), marks=pytest.mark.slow),
     ],
     ids=str,
 )
@@ -50,9 +50,9 @@ def test_the_reduced_search_represents_all_states_of_the_full_search(
 @pytest.mark.parametrize(
     ("model", "reading"),
     [
-        pytest.param("rst", "RST-1b", marks=pytest.mark.sweep),
-        pytest.param("rst", "RST-2b", marks=pytest.mark.sweep),
-        pytest.param("ks", "KS-2a", marks=pytest.mark.sweep),
+        pytest.param("rst", "RST-1b", marks=pytest.mark.slow),
+        pytest.param("rst", "RST-2b", marks=pytest.mark.slow),
+        pytest.param("ks", "KS-2a", marks=pytest.mark.slow),
         ("ks", "KS-32b"),
         ("jang", "J-3a"),
     ],
@@ -68,9 +68,7 @@ def test_broken_readings_are_found_with_runs_of_the_same_length(model: str, read
     ]
 
 
-@pytest.mark.parametrize(
-    ("model", "reading"), [("rst", "RST-5b"), pytest.param("ks", "KS-6c", marks=pytest.mark.sweep)]
-)
+@pytest.mark.parametrize(("model", "reading"), [("rst", "RST-5b"), pytest.param("ks", "KS-6c", marks=pytest.mark.slow)])
 def test_readings_that_order_destinations_by_number_are_refused(model: str, reading: str) -> None:
     bounds = Bounds(3, 3)
     with pytest.raises(UsageError, match="--symmetry does not apply"):

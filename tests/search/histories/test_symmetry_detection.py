@@ -58,9 +58,9 @@ def calls_of(model: Model, bounds: Bounds) -> ModelCalls:
     ("model", "sends", "property"),
     [
         (ForgetsAtLast(), 3, "CausalOrder"),
-        pytest.param(RefusesTheThird(), 3, "NoNeedlessDelay", marks=pytest.mark.sweep),
+        pytest.param(RefusesTheThird(), 3, "NoNeedlessDelay", marks=pytest.mark.slow),
         (RefusesTheThird(), 3, "Delivery"),
-        pytest.param(RefusesTheThird(), 5, "NoNeedlessDelay", marks=pytest.mark.sweep),
+        pytest.param(RefusesTheThird(), 5, "NoNeedlessDelay", marks=pytest.mark.slow),
     ],
     ids=str,
 )
@@ -72,7 +72,7 @@ def test_an_asymmetry_that_needs_three_known_sends_is_detected(model: Model, sen
         explore_histories(calls_of(model, bounds), bounds, (property,), by_symmetry=True)
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "bounds"), [("rst", Bounds(3, 4)), ("ks", Bounds(4, 3, dests="unicast"))], ids=str)
 def test_sampled_and_complete_symmetry_checks_give_the_same_counts(
     model: str, bounds: Bounds, monkeypatch: pytest.MonkeyPatch

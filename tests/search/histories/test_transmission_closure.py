@@ -78,7 +78,7 @@ def test_local_states_packets_and_verdicts_are_those_of_the_state_engine(
 LOCAL_MODELS = [name for name, model in CATALOG.items() if not model.direct and model.joint is Model.joint]
 
 
-@pytest.mark.sweep(
+@pytest.mark.slow(
     "ks-differences",
     "mostefaoui-raynal",
     "centralised",
@@ -151,7 +151,7 @@ def test_the_closure_has_exactly_the_pairs_of_reachable_global_states(model: tup
         (("sa", "K=1", "SA-6b"), LOCAL_PROPERTIES),
         (("ks-lookahead", "KS-3a"), LOCAL_PROPERTIES),
         (("rst@oldest",), LOCAL_PROPERTIES),
-        pytest.param(("rst@oldest", "RST-1b"), LOCAL_PROPERTIES, marks=pytest.mark.sweep),
+        pytest.param(("rst@oldest", "RST-1b"), LOCAL_PROPERTIES, marks=pytest.mark.slow),
         (("mattern-fuenfrocken",), LOCAL_PROPERTIES),
     ],
     ids=str,

@@ -55,7 +55,7 @@ SYNC = toys.Gossip, toys.MergedGossip, toys.Mirror, toys.Replies
 CHANNELS = "unordered", "fifo", "causal"
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replica", "channel", "fault"),
     [
@@ -70,7 +70,7 @@ def test_every_toy_agrees_with_the_naive_explorer(replica, channel, fault):
     assert_agreement(replica, sends=sends, channel=channel, **({fault: 1} if fault else {}))
 
 
-@pytest.mark.sweep
+@pytest.mark.slow
 @pytest.mark.parametrize("channel", CHANNELS)
 @pytest.mark.parametrize(
     ("replica", "invariant", "sends"),
