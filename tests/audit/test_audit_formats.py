@@ -71,11 +71,15 @@ def test_one_execution_has_one_verdict_in_every_format(tmp_path, examples):
     @given(st.integers(0, 10**6), st.integers(2, 5), st.integers(1, 9))
     def check(seed, processes, messages):
         events = random_run(seed, processes, messages, lost=0)
-        verdicts, early = set(), len(Reference(events).early())
+        verdicts, reference = set(), Reference(events)
+        early, pairs = len(reference.early()), reference.ordered_pairs()
+        lacks_evidence = not pairs and reference.has_related_messages()
+        doubts = ["nothing was checked: no consumer gets two causally ordered messages; audit a longer log"]
         for name, write in WRITERS.items():
             found = audit_text(tmp_path, write(events))
             (one,) = found.documents
-            assert (found.doubts, one["messages"], one["early_deliveries"]) == ([], messages, early), name
+            assert (one["messages"], one["early_deliveries"], one["ordered_pairs"]) == (messages, early, pairs), name
+            assert found.doubts == (doubts if lacks_evidence else []), name
             verdicts.add(one["verdict"])
         assert len(verdicts) == 1
 

@@ -77,6 +77,14 @@ class Reference:
         """Return the deliveries (message, process) that violate causal order."""
         return {(m, p) for m, p in self.delivery if self.late(m, p)}
 
+    def ordered_pairs(self):
+        """Count the pairs of deliveries at one process whose sends are causally ordered."""
+        pairs = itertools.permutations(self.delivery, 2)
+        return sum(p == q and self.precedes(self.send[a], self.send[b]) for (a, p), (b, q) in pairs)
+
+    def has_related_messages(self):
+        return any(self.precedes(a, b) for a, b in itertools.permutations(self.send.values(), 2))
+
     def early_in_channel(self):
         """Return the deliveries that overtake a message of the same sender, and so violate FIFO order."""
         sender = {m: self.events[i][0] for m, i in self.send.items()}
