@@ -45,6 +45,8 @@ PROBLEM_CODES = {
     "two-spellings": "names of processes differ only in case; spell each process in one way",
     "two-keys": "messages have different keys at their send and their delivery, so their order was not checked; log "
     "the key in one spelling, or give another --key",
+    "key-spellings": "messages are out of order if keys that differ only in case are one key; log each key in one "
+    "spelling, or give another --key",
     "delivered-twice": "messages are handled again after their successors, so the verdict depends on the attempt; give "
     "--attempt first if the handlers ignore duplicates, else --attempt last",
     "never-handled": "messages are handled although an earlier one never is: it always failed (--attempt last "
@@ -323,6 +325,7 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
         analysis.report_at(handlers.execution, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")
     if per_key:
         _report_other_keys(analysis, handlers)
+        _report_key_spellings(analysis, handlers, chosen)
     else:
         if not len(handlers.keys):  # if the log has keys, `key_check` tells whether the overlap matters
             text = "the handler of {} ends before that of the earlier {}"
@@ -406,6 +409,17 @@ def _report_other_keys(analysis: Analysis, handlers: Handlers) -> None:
         analysis.report_at(execution, event, "two-keys", text)
     if len(events):
         analysis.problem_counts["two-keys"] = len(events)
+
+
+def _report_key_spellings(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
+    """Report what is in order only if keys that differ in case are different keys, which a log cannot show."""
+    merged = handlers.with_keys_in_lower_case()
+    if merged is None:
+        return
+    check = merged.check(chosen, per_key=True)
+    found = join_pairs(check.early, check.races)
+    found = found.select(handlers.key[handlers.execution.message[found.event]] != handlers.key[found.message])
+    _report_pairs(analysis, handlers, "key-spellings", found, "{} and {} are not in order; their keys differ in case")
 
 
 def _find_copies(analysis: Analysis, pairs: Pairs) -> Array:

@@ -185,6 +185,15 @@ class Handlers:
         firsts = np.unique(message[differs], return_index=True)[1]
         return np.sort(events[differs][firsts])
 
+    def with_keys_in_lower_case(self) -> Handlers | None:
+        """Return the same handlers, with one key for all that differ only in case; None if no two keys do."""
+        keys, numbers = dictionary_encode(pc.utf8_lower(self.keys))
+        if len(keys) == len(self.keys):
+            return None
+        handlers = shallow_copy(self)
+        handlers.keys, handlers.key = keys, np.where(self.key >= 0, numbers[self.key], -1)
+        return handlers
+
     def _find_contradiction(self, attempts: Array) -> float:
         """Return the most seconds by which a delivery is stamped before its send; the clocks differ by that much."""
         sends = self.paired.send[self.execution.message[attempts]]
@@ -316,13 +325,33 @@ class Handlers:
             n = len(e.processes)
             check.early_fifo = find_early(lane * n + sender[e.message[events]], to.astype(np.int64) * n + sender[lost])
         check.not_compared["failed"] = len(failures)
-        check.skipped = self._find_overtakers(events, e.process[events], e.message[failures], e.process[failures])
+        check.skipped = join_pairs(
+            self._find_overtakers(events, e.process[events], e.message[failures], e.process[failures]),
+            self._find_overtakers(events, e.process[events], *self._find_only_received(chosen)),
+        )
         if self.has_ends:
             found = self._pairs(events, self._lanes(events, lane).find_latest(np.nan_to_num(self.end[events]))[0])
             overlaps = found.select(self._overlap(found.other, found.event))
             check.not_compared["overlaps"] = len(overlaps.event)
             check.races = overlaps.select(self.end[overlaps.other] > self.end[overlaps.event])
         return check
+
+    def _find_only_received(self, chosen: Array) -> tuple[Array, Array]:
+        """Return the messages that a process may have received without a handler, and those processes.
+
+        A receive span without a handler does not say which message it had, so these are all of the process's topics
+        that its consumer never handles.
+        """
+        e, send = self.execution, self.paired.send
+        is_sent = (send >= 0) & (self.order.rank[send] >= 0) & ~self.is_call[send]
+        messages, processes = [Pairs().message], [Pairs().message]
+        for process in np.unique(e.process[_to_mask(pc.equal(self.table["word"], UNHANDLED))]):
+            own = chosen[e.process[chosen] == process]
+            handled = e.message[chosen[np.isin(self.consumer[chosen], self.consumer[own])]]
+            found = np.setdiff1d(np.flatnonzero(is_sent & np.isin(self.topic, self.topic[e.message[own]])), handled)
+            messages.append(found)
+            processes.append(np.full(len(found), process))
+        return np.concatenate(messages), np.concatenate(processes)
 
     def _overlap(self, first: Array, second: Array) -> Array:
         """Return whether each handler in `first` started before the one in `second`, at its process, and still ran."""

@@ -95,6 +95,8 @@ class Monitor:
         self.by_id: dict[str, list[_SentMessage]] = {}  # the same by id; senders and topics may share an id
         self.undelivered: dict[str, dict[int, OrderedDict[_SentMessage, None]]] = {}
         """The undelivered messages by destination and sender, oldest first."""
+        self.receipts: dict[str, dict[str, Event]] = {}
+        """The receipts that no delivery has followed yet, by message id and process."""
 
     @property
     def size(self) -> int:
@@ -115,6 +117,23 @@ class Monitor:
         yield from self._check_waiting_events([self.processes[event.process]])
         if self.waiting > self.window:
             yield from self.stop_waiting(min(p.waiting[0].line for p in self.processes.values() if p.waiting))
+
+    def expect_delivery(self, receipt: Event) -> None:
+        """Remember that a message has arrived, which makes the process a destination even if the send names none."""
+        if receipt.message in self.by_id or len(self.receipts) < self.window:
+            self.receipts.setdefault(receipt.message, {})[receipt.process] = receipt
+
+    def finish(self) -> Iterator[Finding]:
+        """Report the deliveries that overtook a message which arrived, but was never delivered."""
+        for sent in self.recent:
+            yield from self._check_receipts(sent)
+
+    def _check_receipts(self, sent: _SentMessage) -> Iterator[Finding]:
+        if sent.dests:  # then `undelivered` has shown the violation at once
+            return
+        for name, receipt in self.receipts.get(sent.event.message, {}).items():
+            if name in self.processes and name not in sent.delivered and self._matching_sends(receipt) == [sent]:
+                yield from self._report_overtaker(name, sent)
 
     def stop_waiting(self, line: int) -> Iterator[Finding]:
         """Report and drop the deliveries up to `line` that still wait for their sends."""
@@ -183,9 +202,11 @@ class Monitor:
 
     def _forget(self, sent: _SentMessage) -> Iterator[Finding]:
         """Drop a message that has left the window, and report it if a destination has not delivered it."""
+        yield from self._check_receipts(sent)
         self.by_id[sent.event.message].remove(sent)
         if not self.by_id[sent.event.message]:
             del self.by_id[sent.event.message]
+            self.receipts.pop(sent.event.message, None)
         for name in sent.delivered:
             self.processes[name].numbers[self.processes[sent.event.process].index].popleft()
         if left := [name for name in sent.dests if self._remove_undelivered(sent, name)]:
@@ -216,6 +237,7 @@ class Monitor:
         sent = found[0]
         sender = self.processes[sent.event.process].index
         sent.delivered.append(event.process)
+        self.receipts.get(event.message, {}).pop(event.process, None)
         self.deliveries += 1
         self.pairs += _count_predecessors(process, sent)
         process.numbers.setdefault(sender, deque()).append(sent.number)
@@ -225,14 +247,19 @@ class Monitor:
         overtaken = self._find_overtaken(process, sent)
         if overtaken:
             yield self._describe_violation(sent, overtaken, event.process, event.line)
+        yield from self._report_overtaker(event.process, sent)
+        _merge_clocks(process, _Delivery(sent, event.line, is_reported=overtaken is not None))
+        process.past[sender] = max(process.past[sender], sent.number)
+
+    def _report_overtaker(self, at: str, sent: _SentMessage) -> Iterator[Finding]:
+        """Report, once, a message that the process `at` has delivered although `sent` is in its past."""
+        process, sender = self.processes[at], self.processes[sent.event.process].index
         overtaker = process.newest.get(sender)
         if overtaker and not overtaker.is_reported and overtaker.sent.past[sender] >= sent.number:
-            yield self._describe_violation(overtaker.sent, sent, event.process, overtaker.line)
+            yield self._describe_violation(overtaker.sent, sent, at, overtaker.line)
             for q, delivery in process.newest.items():
                 if delivery.sent is overtaker.sent:
                     process.newest[q] = delivery._replace(is_reported=True)
-        _merge_clocks(process, _Delivery(sent, event.line, is_reported=overtaken is not None))
-        process.past[sender] = max(process.past[sender], sent.number)
 
     def _find_overtaken(self, process: _Process, sent: _SentMessage) -> _SentMessage | None:
         """Return an undelivered message to the process in the past of `sent`. Each sender's oldest one decides."""

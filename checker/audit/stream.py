@@ -360,6 +360,7 @@ class _Follower:
             self.remembered -= monitors[DELIVER].size
             forgotten = monitors[self.checked_kind]
             self._report(forgotten.stop_waiting(self.line))
+            self._report(forgotten.finish())
             if forgotten.undelivered or any(not sent.delivered for sent in forgotten.recent):
                 self._report([Finding(False, self.line, "an execution with undelivered messages has left --window")])
         return found
@@ -368,7 +369,10 @@ class _Follower:
         """Pass an event to the monitors for receipts and for deliveries; report only those of `checked_kind`."""
         if event.kind != SEND and len(self.processes_by_kind[event.kind]) < self.window:
             self.processes_by_kind[event.kind].add(event.process)
-        for kind, monitor in self._get_monitors(execution).items():
+        monitors = self._get_monitors(execution)
+        if event.kind == RECEIVE:
+            monitors[DELIVER].expect_delivery(event)
+        for kind, monitor in monitors.items():
             if event.kind in (SEND, kind) and kind in (DELIVER, self.checked_kind):
                 before, pairs, size = monitor.deliveries, monitor.pairs, monitor.size
                 findings = list(monitor.observe(event))
@@ -403,6 +407,8 @@ class _Follower:
         if self.rules.key and self.stats.events and not self.stats.keys:
             raise unknown_field_error("key", self.rules.key, self.form.layout.examples)
         self._stop_waiting(self.line)
+        for monitors in self.monitors.values():
+            self._report(monitors[self.checked_kind].finish())
 
     def _find_doubts(self) -> Iterator[str]:
         """Yield the reasons why a part of the log was not checked."""

@@ -45,7 +45,7 @@ Problems, by code:
   no-times         replicas, but no times           overlap          handlers end out of order
   clock-skew       clocks contradict --skew         within-skew      too close to tell
   concurrent       sends that may have no order     none-compared    all failed or lack the key
-  two-keys         send and delivery differ in key
+  two-keys         send and delivery differ in key  key-spellings    reversed; keys differ in case
 """
 SECONDS_PER_UNIT = {"": 1.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 

@@ -52,7 +52,9 @@ LOGS_BY_CAUSE = {
         {},
     ),
     "batches": (A + B + span("c", "CONSUMER", "1", 50, links="ba"), {}),
-    "unhandled": ((CASES / "received-not-processed.json").read_text(), {}),
+    "unhandled": (
+        A + B + span("c", "CONSUMER", "1", 5, links="b", op="receive") + span("c", "CONSUMER", "2", 9, links="a"), {}
+    ),
     "unmatched": (span("s", "CONSUMER", "d", 0) + A + span("c", "CONSUMER", "1", 5, links="a"), {}),
     "undelivered": (events("s send a; s send b; c consume b"), {}),
     "local": (events("s send a; s consume a; t send b; t consume b"), {}),
@@ -167,6 +169,35 @@ def test_holds_counts_the_receive_spans_without_a_handler(tmp_path):
     lines = span("c", "CONSUMER", "1", 5, links="b", op="receive") + span("c", "CONSUMER", "2", 9, links="a")
     answer = precede.audit(write_log(tmp_path, A + B + lines + ORDERED_PAIR)).as_json()["answer"]
     assert "not compared: 1 receive span whose message is never handled" in answer
+
+
+SKIPPED = A + B + span("c", "CONSUMER", "1", 5, links="a", op="receive") + span("c", "CONSUMER", "2", 9, links="b")
+
+
+@pytest.mark.parametrize(
+    "text", [(CASES / "received-not-processed.json").read_text(), SKIPPED + ORDERED_PAIR], ids=["alone", "with a pair"]
+)
+def test_a_message_that_is_received_and_then_skipped_is_a_problem(tmp_path, text):
+    log = write_log(tmp_path, text)
+    found = precede.audit(log).as_json()
+    (problem,) = found["executions"][0]["problems"]
+    assert (found["exit_code"], problem["code"], follow(log)[0]) == (3, "never-handled", 3)
+
+
+@pytest.mark.parametrize(("first", "second", "code"), [("a", "b", 0), ("b", "a", 3)])
+def test_keys_that_differ_in_case_matter_only_if_they_hide_a_reversal(tmp_path, first, second, code):
+    text = f"{IN_ORDER}; s send a k=Anna; s send b k=ANNA; c consume {first}; c consume {second}"
+    log = write_log(tmp_path, events(text))
+    assert precede.audit(log, **KEY).exit_code == follow(log, **KEY)[0] == code
+
+
+@pytest.mark.parametrize("later", [0, 120])  # 120 more messages push the lost one out of the window
+@pytest.mark.parametrize(("delivered", "code"), [("a", 0), ("b", 12)])
+def test_follow_finds_a_message_that_arrived_and_was_skipped(tmp_path, delivered, code, later):
+    lines = ["s send a; s send b; c receive a; c receive b", f"c deliver {delivered}"]
+    lines += [f"t send m{n}; d receive m{n}; d deliver m{n}" for n in range(2 + later)]
+    log = write_log(tmp_path, events(";".join(lines)))
+    assert precede.audit(log).exit_code == follow(log)[0] == code
 
 
 def test_a_model_that_was_asked_nothing_is_not_followed(tmp_path):
