@@ -67,6 +67,15 @@ def test_a_value_has_the_size_of_its_contents(value, size):
     assert estimate_size(value) == size
 
 
+def test_a_long_chain_and_a_cycle_have_a_size():
+    chain = None
+    for _ in range(5000):
+        chain = (HASH.digest(), chain)
+    ring = Digest([HASH.digest()])
+    ring.content.append(ring)
+    assert (estimate_size(chain), estimate_size(ring), estimate_size([ring, ring])) == (5000 * 32, 32, 64)
+
+
 def test_a_hash_graph_pays_for_its_hashes():
     load = plan.with_run_length(Workload(5, load="broadcast", seed=1), None, 100)
     models = plan.load_candidates([HASH_GRAPH, "ks"])

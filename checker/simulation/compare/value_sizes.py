@@ -8,14 +8,14 @@ from __future__ import annotations
 import pickle
 from array import array
 from collections import UserString
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import is_dataclass
 from datetime import date, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
 from types import BuiltinFunctionType, FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 from uuid import UUID
 
 import numpy as np
@@ -36,13 +36,39 @@ SIZE_RULE = "a number counts as 4 bytes or what it needs, a float as 8, and a st
 
 
 def estimate_size(value: Any) -> int:
-    """Return the size of a state or of control information in bytes, at any depth. None takes no space."""
-    if type(value) is int:  # by far the most common value, so it is tested first
-        return _integer_size(value)
+    """Return the size of a state or of control information in bytes, at any depth. None takes no space.
+
+    So does a reference back to an enclosing value, as in a doubly linked list.
+    """
+    total = 0
+    # The enclosing values by id, the innermost last, each with its remaining parts. Recursion would fail on a long
+    # chain, such as a history in which each entry holds the previous one.
+    path: dict[int, _Visit] = {0: _Visit(None, iter([value]))}
+    while path:
+        for part in next(reversed(path.values())).parts:
+            if type(part) is int:  # by far the most common value, so it is tested first
+                total += _integer_size(part)
+            elif isinstance(measured := _measure(part), int):
+                total += measured
+            elif id(part) not in path:
+                path[id(part)] = _Visit(part, iter(measured))
+                break
+        else:
+            path.popitem()
+    return total
+
+
+class _Visit(NamedTuple):
+    value: Any  # held, so that no other value gets its id
+    parts: Iterator[Any]
+
+
+def _measure(value: Any) -> int | Iterable[Any]:
+    """Return the size of a single value, or the parts of a composite one."""
     if value is None:
         return 0
     if isinstance(value, tuple | frozenset) and not isinstance(value, Enum):
-        return sum(map(estimate_size, value))
+        return value
     for types, size in FIXED_SIZES:
         if isinstance(value, types):
             return size
@@ -54,7 +80,7 @@ def estimate_size(value: Any) -> int:
         return memoryview(value).nbytes
     if isinstance(value, np.ndarray | np.generic | array):
         return _array_size(np.asarray(value))
-    return _composite_size(value)
+    return _measure_composite(value)
 
 
 def _integer_size(number: int) -> int:
@@ -68,21 +94,21 @@ def _array_size(items: np.ndarray[Any, Any]) -> int:
     return as_list if items.dtype.hasobject else min(as_list, items.nbytes)
 
 
-def _composite_size(value: Any) -> int:
+def _measure_composite(value: Any) -> int | Iterable[Any]:
     if isinstance(value, range):
-        return estimate_size((value.start, value.stop, value.step))
+        return value.start, value.stop, value.step
     if isinstance(value, Fraction):
-        return estimate_size((value.numerator, value.denominator))
+        return value.numerator, value.denominator
     if isinstance(value, Decimal):
         return max(FLOAT_BYTES, len(value.as_tuple().digits) // 2)  # two decimal digits fit into a byte
     if isinstance(value, UserString):  # its items are such strings again, without end
-        return estimate_size(value.data)
+        return (value.data,)
     if isinstance(value, Mapping):
-        return sum(estimate_size(key) + estimate_size(item) for key, item in value.items())
+        return [*value.keys(), *value.values()]
     if isinstance(value, Set | Sequence):
-        return sum(map(estimate_size, value))
+        return value
     if attributes := attributes_of(value):
-        return sum(map(estimate_size, attributes.values()))
+        return attributes.values()
     if is_dataclass(value) or hasattr(value, "__dict__"):  # an object without fields is only a tag
         return NUMBER_BYTES
     try:
