@@ -14,6 +14,7 @@ from typing import NamedTuple
 from .config_file import ConfigFile
 from .syntax_tree import (
     CONJUNCTIONS,
+    DECLARATION,
     DEFINITION,
     DISJUNCTIONS,
     Level,
@@ -26,8 +27,9 @@ from .syntax_tree import (
     operands_of,
 )
 
-CHOICES = ("=>", "$IfThenElse", *DISJUNCTIONS)
-"""The operators in which one operand can make the others irrelevant."""
+NEGATION = "\\lnot"
+CONNECTIVES = ("=>", "$IfThenElse", "$BoundedExists", "$BoundedForall", NEGATION, *CONJUNCTIONS, *DISJUNCTIONS)
+"""The operators that leave their operands to speak of the first state, where one can make the others irrelevant."""
 
 
 class Role(Enum):
@@ -85,6 +87,12 @@ class PropertyReader:
         definition = self.tree.definitions[name]
         return self._is_constant(_Term(self._overrides.get(definition, definition), {}))
 
+    def reads_constant(self, name: str) -> bool:
+        """Return whether the definition with this name depends on a symbol that is declared with CONSTANT."""
+        definition = self.tree.definitions[name]
+        symbols = self.tree.iter_dependencies(self._overrides.get(definition, definition))
+        return any(symbol.tag == DECLARATION and not is_variable(symbol) for symbol in symbols)
+
     def uses(self, name: str, operator: str) -> bool:
         """Return whether the definition with this name applies an operator, directly or not."""
         symbols = self._iter_symbols(_Term(self.tree.definitions[name], {}))
@@ -128,21 +136,34 @@ class PropertyReader:
             )
         if tree.builtin_of(node) in (*CONJUNCTIONS, "$BoundedForall", "$Nop"):
             return [part for operand in operands for part in self._split(operand, entered)]
-        return [self._classify_temporal(node, operands)]
+        return [self._classify_temporal(term, operands)]
 
-    def _classify_temporal(self, node: Node, operands: list[_Term]) -> Part:
+    def _classify_temporal(self, term: _Term, operands: list[_Term]) -> Part:
         """Return the part for a temporal formula that is no conjunction."""
-        builtin = self.tree.builtin_of(node)
+        node, builtin = term.node, self.tree.builtin_of(term.node)
         temporal = [operand for operand in operands if self._level(operand) == Level.TEMPORAL]
         if builtin == "[]" and not temporal:
             return Part(Role.ALWAYS if self._level(operands[0]) <= Level.STATE else Role.STEPS, node)
+        atoms = list(self._iter_atoms(term, is_negated=False))
+        cuts = tuple(
+            (atom.node, "TRUE" if is_negated else "FALSE")
+            for atom, is_negated in atoms
+            if self._level(atom) == Level.TEMPORAL
+        )
         # TLC itself refuses a property that a constant condition makes true, so only conditions on the state count.
-        conditions = [operand for operand in operands if operand not in temporal and not self._is_constant(operand)]
-        if builtin in CHOICES and conditions:
-            premise = operands[0] if builtin == "=>" else None
-            cuts = tuple((operand.node, "TRUE" if operand is premise else "FALSE") for operand in temporal)
+        if any(self._level(atom) < Level.TEMPORAL and not self._is_constant(atom) for atom, _ in atoms):
             return Part(Role.CONDITIONAL, node, cuts)
         return Part(Role.LIVENESS, node)
+
+    def _iter_atoms(self, term: _Term, is_negated: bool) -> Iterator[tuple[_Term, bool]]:
+        """Yield the formulas that `CONNECTIVES` join to a temporal one, each with whether it stands negated."""
+        builtin = self.tree.builtin_of(term.node)
+        if builtin not in CONNECTIVES or self._level(term) < Level.TEMPORAL:
+            yield term, is_negated
+            return
+        for index, operand in enumerate(operands_of(term.node)):
+            negates = builtin == NEGATION or (builtin == "=>" and index == 0)
+            yield from self._iter_atoms(_Term(operand, term.bindings), not is_negated if negates else is_negated)
 
     def _is_constant(self, term: _Term) -> bool:
         """Return whether a term reads no variable. Unlike its level, this also tells for `[]TRUE`."""

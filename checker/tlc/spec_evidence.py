@@ -96,7 +96,7 @@ class _EvidenceCounter:
         config, counts = self.config, self.evidence.counts
         for name in config.names("INVARIANT"):
             is_constant = name in self.tree.definitions and self.reader.is_constant(name)
-            counts[name] = _count_constant(name) if is_constant else Count(self.states)
+            counts[name] = self._count_constant(name) if is_constant else Count(self.states)
         for name in config.names("PROPERTY"):
             counts[name] = self._count_property(name)
         for name in config.names("POSTCONDITION") + config.names("_POSSIBLE"):
@@ -108,11 +108,18 @@ class _EvidenceCounter:
             counts["assertions"] = Count(self.steps)
         return self.evidence
 
+    def _count_constant(self, name: str) -> Count:
+        """Count a formula without variables. One such as `N > 0` could have failed for the given constants."""
+        if name in self.tree.definitions and self.reader.reads_constant(name):
+            self.evidence.scopes[name] = "depends only on the constants"
+            return Count(1)
+        return Count(0, f"{name} depends on no variable", "state it with ASSUME, or name another formula")
+
     def _count_property(self, name: str) -> Count:
         parts = self.reader.split(name) if name in self.tree.definitions else []
         roles = {part.role for part in parts} - {Role.CONSTANT}
         if not roles:
-            return _count_constant(name)
+            return self._count_constant(name)
         if Role.STATE_PREDICATE in roles and (lack := self._check_state_predicates(name, parts)):
             return lack
         if Role.CONDITIONAL in roles and (lack := self._check_conditions(name, parts)):
@@ -196,10 +203,6 @@ class _EvidenceCounter:
         if len(text) > MAX_QUOTE:
             return f"{text[:MAX_QUOTE]}..."
         return text or self.search.workspace.locate(span.module, span.line)
-
-
-def _count_constant(name: str) -> Count:
-    return Count(0, f"{name} depends on no variable", "state it with ASSUME, or name another formula")
 
 
 def _rewrite(workspace: Workspace, edits: Iterable[tuple[Node, str]]) -> bool:

@@ -1,8 +1,8 @@
 """Checks a counterexample of TLC again, before it is reported.
 
-TLC can print a run that does not violate the temporal property: with SYMMETRY (tlaplus/tlaplus#644), and in a
-simulation (tlaplus/tlaplus#204). Older versions also do not say which of several properties is violated, and print no
-run to a failed assertion.
+TLC can print a run that does not violate the temporal property: with SYMMETRY (tlaplus/tlaplus#644) or a VIEW, and
+in a simulation (tlaplus/tlaplus#204). Older versions also do not say which of several properties is violated, and print
+no run to a failed assertion.
 """
 
 from __future__ import annotations
@@ -43,9 +43,7 @@ def confirm_violation(tools: Tools, search: Search, output: TlcOutput) -> Confir
     for name in search.config.names("PROPERTY"):
         if tools.stopped or not states:
             break
-        restricted = search.with_only("PROPERTY", name)
-        _restrict_to_states(restricted, states)
-        process = tools.run_tlc(restricted)
+        process = _search_among_states(tools, search, name, states)
         if process.finished and process.output.kind == output.kind:
             return Confirmation(name, process)
     return None
@@ -72,7 +70,22 @@ def repeat_for_assertion(tools: Tools, search: Search, first: TlcOutput) -> TlcO
     return second if second.has_totals and is_same else None
 
 
-def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]]) -> None:
+def _search_among_states(tools: Tools, search: Search, name: str, states: Sequence[Mapping[str, Value]]) -> TlcProcess:
+    """Check one property on these states alone.
+
+    `=` is an error in TLC if a variable has values of different types, such as 0 and "none". Their texts can always be
+    compared, but come second, since equal values may be printed in different orders.
+    """
+    for comparison in ("left = right", "ToString(left) = ToString(right)"):
+        restricted = search.with_only("PROPERTY", name)
+        _restrict_to_states(restricted, states, comparison)
+        process = tools.run_tlc(restricted)
+        if process.finished or tools.stopped:
+            break
+    return process
+
+
+def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]], comparison: str) -> None:
     """Add a constraint that admits only these states, and let none of them be merged with another."""
     workspace, config = search.workspace, search.config
     variables = sorted(states[0])
@@ -85,9 +98,9 @@ def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]]) -
     # The values are in a module of their own, since the user's may not extend Integers and TLC, which they need.
     declaration = f"CONSTANTS {', '.join(constants.values())}" if constants else ""
     lines = [f"---- MODULE {STATES_MODULE} ----", "EXTENDS Integers, TLC", declaration]
-    lines += [f"States == <<{', '.join(rows)}>>", "===="]
+    lines += [f"States == <<{', '.join(rows)}>>", f"Same(left, right) == {comparison}", "===="]
     workspace.modules[STATES_MODULE] = Module(Path(f"{STATES_MODULE}.tla"), "\n".join(lines))
-    is_listed = f"<<{', '.join(variables)}>> = PrecedeRun!States[precede_index]"
+    is_listed = f"PrecedeRun!Same(<<{', '.join(variables)}>>, PrecedeRun!States[precede_index])"
     for definition in (
         declaration,
         f"PrecedeRun == INSTANCE {STATES_MODULE}",

@@ -40,6 +40,9 @@ LIVENESS_WITH_SYMMETRY = 2279
 IRRELEVANT_WARNINGS = (2401, 2776)
 FIRST_LOG_SECONDS = 15
 MAX_LOG_INTERVAL = 60
+MIN_RECHECK_SECONDS = 20
+RECHECK_FACTOR = 5
+"""A search without the VIEW may take this many times as long as the one with it."""
 
 
 def run_specification(run: SpecRun, on_progress: OnProgress | None = None) -> SpecResult:
@@ -102,6 +105,9 @@ class _Session:
         if failure and self._may_be_due_to_symmetry(failure, process.output):
             process = self._repeat_without_symmetry()
             failure = self._find_failure(process)
+        if failure and failure.kind == "liveness" and self.config.names("VIEW") and not self.run.simulation:
+            process = self._repeat_without_view() or process
+            failure = self._find_failure(process)
         if failure is None:
             return self._build_result(process, stopped=self._find_stop_reason(process))
         if not self._needs_confirmation(failure):
@@ -131,6 +137,27 @@ class _Session:
         )
         self.config.replace("SYMMETRY")
         return self.tools.run_tlc(replace(self.search, workspace=self.workspace.copy()))
+
+    def _repeat_without_view(self) -> TlcProcess | None:
+        """Return the search without the VIEW, whose merged states may form a cycle that is no run; None if it fails.
+
+        A view often hides a counter that grows without bound, so this search may never end, and is given up in time.
+        """
+        search = self.search.copy()
+        search.config.replace("VIEW")
+        process = self.tools.run_tlc(search, patience=max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * self.tools.seconds))
+        if not process.finished:
+            self.warnings.append(
+                "the loop may close only in the VIEW, and a search without the VIEW did not finish; "
+                "check that what it hides cannot end the loop"
+            )
+            return None
+        self.warnings.append(
+            "with a VIEW, TLC's check of liveness failed, which it can do wrongly; "
+            "this is the result of a second search without the VIEW"
+        )
+        self.config.replace("VIEW")
+        return process
 
     def _needs_confirmation(self, failure: Failure) -> bool:
         """Return whether a violated property has no name yet, or its counterexample may be wrong."""

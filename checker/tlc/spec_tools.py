@@ -67,8 +67,8 @@ class Tools:
             return 1
         return self.run.workers
 
-    def run_tlc(self, search: Search) -> TlcProcess:
-        """Run TLC for the time that is left."""
+    def run_tlc(self, search: Search, patience: float | None = None) -> TlcProcess:
+        """Run TLC for the time that is left. Giving up earlier, after `patience` seconds, does not set `stopped`."""
         run, workspace = self.run, search.workspace
         workspace.write()
         (workspace.folder / f"{workspace.root}.cfg").write_text(search.config.text + "\n", encoding="utf-8")
@@ -85,14 +85,17 @@ class Tools:
             java_options=[*JAVA_OPTIONS, f"-DTLA-Library={os.pathsep.join(map(str, folders))}"],
         )  # fmt: skip
         seconds_left = None if run.time_limit is None else max(run.time_limit - self.seconds, MIN_SEARCH_SECONDS)
-        process = TlcProcess(seconds_left, self.on_progress)
+        if patience is not None and seconds_left is not None:
+            patience = min(patience, seconds_left)
+        process = TlcProcess(patience or seconds_left, self.on_progress)
         sources = {name: module.code for name, module in workspace.modules.items()}
         process.output.read_source = lambda module: sources.get(module, "")
         process.run(command, workspace.folder)
         if run.time_limit is not None and seconds_left is not None and process.stopped == time_is_up(seconds_left):
             process.stopped = time_is_up(run.time_limit)  # name the user's limit, not what was left of it
         self.seconds += process.seconds
-        self.stopped = self.stopped or process.stopped
+        if patience is None or process.stopped != time_is_up(patience):
+            self.stopped = self.stopped or process.stopped
         return process
 
     def probe(self, search: Search) -> Verdict:

@@ -17,6 +17,7 @@ from .spec_tools import Tools
 from .workspace import Workspace
 
 Node: TypeAlias = ElementTree.Element
+DECLARATION = "OpDeclNode"
 DEFINITION = "UserDefinedOpKind"
 CONJUNCTIONS = ("\\land", "$ConjList")
 DISJUNCTIONS = ("\\lor", "$DisjList")
@@ -108,7 +109,7 @@ def name_of(symbol: Node) -> str:
 
 def is_variable(symbol: Node) -> bool:
     """Return whether a symbol is declared with VARIABLE."""
-    return symbol.tag == "OpDeclNode" and symbol.findtext("kind") == VARIABLE_KIND
+    return symbol.tag == DECLARATION and symbol.findtext("kind") == VARIABLE_KIND
 
 
 def level_of(node: Node) -> Level:

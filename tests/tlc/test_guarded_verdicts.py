@@ -14,6 +14,7 @@ import pytest
 import precede
 from precede.checker.cli import run
 from precede.checker.support.java import find_java, select_jar
+from precede.checker.tlc import spec_runner
 from precede.checker.tlc.output import parse_saved_output
 from tests.common.support.tla_runs import needs_java
 
@@ -104,6 +105,8 @@ VACUOUS = {
     "by an override": ("P == Often", CHECK_P + "CONSTANT Often <- Small", "P is a state predicate"),
     "false premise": (r"P == \A n \in {1, 2} : x = n => <>(x = 7)", CHECK_P, "makes the rest irrelevant"),
     "true alternative": (r"P == x = 0 \/ <>(x = 7)", CHECK_P, "makes the rest irrelevant"),
+    "negated condition": (r"P == ~(x = 1 /\ Often)", CHECK_P, "makes the rest irrelevant"),
+    "quantified condition": (r"P == \E n \in {1} : x = n => <>(x = 7)", CHECK_P, "makes the rest irrelevant"),
     "constant property": ("P == 1 < 2", CHECK_P, "P depends on no variable"),
     "constant invariant": ("I == TRUE", "SPECIFICATION Spec INVARIANT I", "I depends on no variable"),
     "no formula": ("", "SPECIFICATION Spec CHECK_DEADLOCK FALSE", "there is no invariant, property or assertion"),
@@ -145,6 +148,7 @@ MEANINGFUL = {
     "true in all states": ("P == x < 3", CHECK_P, "also checked as an invariant"),
     "conjunct true in all states": (r"P == x < 3 /\ Often", CHECK_P, "x < 3 also checked as an invariant"),
     "true premise": ("P == x = 0 => <>(x = 2)", CHECK_P, "with its condition evaluated in the initial state"),
+    "true negated condition": (r"P == ~(x = 0 /\ <>(x = 7))", CHECK_P, "with its condition evaluated"),
     "part switched off": (r"P == Often /\ (1 > 2 => <>(x = 7))", CHECK_P, "holds: P and no deadlock"),
     "temporal conjuncts": (r"P == Often /\ [](x < 3)", CHECK_P, "holds: P and no deadlock"),
     "all states initial": (
@@ -189,6 +193,41 @@ def test_a_real_violation_of_liveness_survives_the_recheck_and_is_named(more, op
 def test_a_violated_conjunct_is_named_after_its_property(tmp_path):
     result = check_module(tmp_path, r"P == Often /\ [][x' > x]_x", "SPECIFICATION Spec PROPERTIES Often P")
     assert (result.exit_code, result.failure.name, len(result.trace.actions)) == (12, "P", 3)
+
+
+@needs_java
+@sweep
+def test_an_invariant_about_the_constants_was_evaluated(tmp_path):
+    result = check_module(tmp_path, "CONSTANT N\nI == N > 0", "SPECIFICATION Spec CONSTANT N = 2 INVARIANT I")
+    assert result.holds and result.evaluated == {"I": 1, "no deadlock": 3}, result
+
+
+@needs_java
+@sweep
+def test_a_simulated_violation_is_confirmed_although_a_variable_changes_its_type(tmp_path):
+    body = r"""N == x' = IF DOMAIN x = {"a"} THEN [b |-> 1] ELSE [a |-> "none"]
+S == x = [a |-> 0] /\ [][N]_x /\ WF_x(N)
+P == <>[](DOMAIN x = {"b"})"""
+    assert check_module(tmp_path, body, "SPECIFICATION S PROPERTY P", simulate=5, depth=20).exit_code == 13
+
+
+@needs_java
+@sweep
+@pytest.mark.parametrize(
+    ("step", "goal", "code", "note"),
+    [
+        ("(x + 1) % 4", 3, 0, "second search without the VIEW"),
+        ("(x + 1) % 4", 7, 13, "second search without the VIEW"),
+        ("x + 1", -1, 13, "a search without the VIEW did not finish"),
+    ],
+)
+def test_a_cycle_among_the_states_of_a_view_is_checked_again(step, goal, code, note, tmp_path, monkeypatch):
+    if "did not finish" in note:
+        monkeypatch.setattr(spec_runner, "MIN_RECHECK_SECONDS", 3)
+        monkeypatch.setattr(spec_runner, "RECHECK_FACTOR", 0)
+    body = f"N == x' = {step}\nS == x = 0 /\\ [][N]_x /\\ WF_x(N)\nParity == x % 2\nP == <>(x = {goal})"
+    result = check_module(tmp_path, body, "SPECIFICATION S PROPERTY P VIEW Parity")
+    assert result.exit_code == code and any(note in warning for warning in result.warnings), result
 
 
 ALGORITHM = r"""(* --algorithm count {
