@@ -12,7 +12,7 @@ from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, NotRequired, TypeVar, Union, get_args, get_origin
 
 T = TypeVar("T")
-Added = Annotated[T, "added"]
+Added: Any = Annotated[T, "added"]
 """The type of a field that is always written now, but that earlier releases did not write in the same version."""
 
 Schema = dict[str, Any]
