@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from precede.checker.api.proof import ProveOptions, run_proof, save_conditions
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.options import Section
 from precede.checker.support.progress import ProgressLine
 from .check import parse_check
@@ -59,8 +59,13 @@ def prove(
     reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "folder", "formulas")
     options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, **model_values)
     probe_targets(json_target, trace_target)
-    with ProgressLine() as progress:
-        outcome = run_proof(options, progress)
+    try:
+        with ProgressLine() as progress:
+            outcome = run_proof(options, progress)
+    except PrecedeError as error:
+        if error.report is not None:  # the run to an exception of the model or of a property
+            report(error.report, trace_target, json_target)
+        raise
     try:
         return report(outcome, trace_target, json_target)
     finally:

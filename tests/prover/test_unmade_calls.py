@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 from precede import prove
+from precede.checker.cli import run
 from precede.checker.core.problem_options import build_problem
+from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.long_runs import run_long
@@ -59,3 +61,12 @@ def test_an_error_in_a_sampled_run_comes_with_the_run():
         replay(raised.value.trace, IN_ORDER).same
         and "the model fails in step" in raised.value.trace.violation.explanation
     )
+
+
+def test_a_real_error_is_shown_with_its_run(capsys, tmp_path):
+    """This model numbers its messages for all receivers together. With three processes, one of them sees a gap."""
+    model, file = f"{FILE.parent.parent}/check/fifo_assert.py:InOrder", tmp_path / "trace.json"
+    assert run(["prove", model, "--trace", str(file)]) == 75
+    assert "the model fails in step 3" in capsys.readouterr().out
+    sends = [step.event for step in read_trace(file).steps]
+    assert sends[0].process == sends[1].process and sends[0].dests != sends[1].dests
