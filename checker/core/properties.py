@@ -5,16 +5,14 @@ A function's parameter names determine its *kind*: whether it is evaluated on st
 
 from __future__ import annotations
 
-import dis
 import inspect
 import json
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from functools import partial
-from itertools import count, pairwise
+from itertools import count
 from pathlib import Path
-from types import CodeType
 from typing import Any, NamedTuple
 
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
@@ -34,6 +32,7 @@ from .loading.user_code import (
 from .model_calls.set_order import DEPENDS_ON_ORDER, MAX_CACHED, REBUILT, REVERSED, UNCHANGED, SetOrder, orders_to_try
 from .model_calls.snapshots import copy_each
 from .model_calls.values import copy_value, is_plain, type_with_article
+from .signal_handling import SignalHandling, infer_signal_handling
 
 LOCAL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 """The built-in properties that every engine can check."""
@@ -50,8 +49,6 @@ PARAMETERS_BY_KIND = {
     "global": ("model", "states", "deliveries", "pasts"),
 }
 """The parameter names that a property function of each kind may use."""
-TYPE_TESTS = frozenset({"Signal", "Packet", "hasattr", "getattr", "AttributeError", "__name__", "_fields"})
-"""The names by which a property can find out whether its packet is a signal."""
 _MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "after"})
 
 
@@ -74,10 +71,12 @@ class UserProperty:
     """The unwrapped function, which `precede prove` executes symbolically."""
     covers_signals: bool = False
     """Whether it is a user's property of packets, which `judge_signal` applies to signals. Precede's own are not."""
-    is_about_messages: bool = False
-    """Whether it reads `packet.message` without a test of the packet's type, so that it says nothing of signals."""
-    is_about_signals: bool = False
-    """Whether it names the class `Signal`, so that an exception on a signal is its own mistake."""
+    signal_handling: SignalHandling = SignalHandling.UNKNOWN
+
+    @property
+    def is_about_messages(self) -> bool:
+        """Whether it reads `packet.message` without a test of the packet's type, so that it says nothing of signals."""
+        return self.signal_handling is SignalHandling.READS_MESSAGE
 
 
 class SignalVerdict(NamedTuple):
@@ -92,14 +91,14 @@ def judge_signal(item: UserProperty, values: Mapping[str, Any]) -> SignalVerdict
 
     A signal has no `message`, and often other control information than the packets for which the property was written.
     So the signal is skipped if the property is about messages, or fails on it. The caller must report that.
-    Raises PropertyError if a property fails that was written for signals too.
+    Raises PropertyError if the failure is the property's own mistake; see `SignalHandling.excuses`.
     """
     if item.is_about_messages:
         return SignalVerdict(False, "it reads packet.message, which a signal lacks")
     try:
         return SignalVerdict(not item.judge(**{name: values[name] for name in item.needs}))
     except PropertyError as error:
-        if item.is_about_signals:
+        if not item.signal_handling.excuses(error.__cause__):
             raise
         return SignalVerdict(False, f"on a signal, it {str(error).removeprefix(f'property {item.name} ')}")
 
@@ -273,32 +272,7 @@ def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> 
     item = UserProperty(spec, kind, needs, predicate, words=description, function=function)
     if kind != "packet":
         return item
-    codes = list(_nested_codes(inner.__code__))
-    names = {name for code in codes for name in (*code.co_names, *code.co_freevars)}
-    is_about_messages = names.isdisjoint(TYPE_TESTS) and any(map(_reads_message, codes))
-    return replace(item, covers_signals=True, is_about_messages=is_about_messages, is_about_signals="Signal" in names)
-
-
-def _reads_message(code: CodeType) -> bool:
-    """Return whether code contains `packet.message`.
-
-    Calling it would not always show that: `is_small(packet.control) and packet.message.number < 3` may return False
-    for a signal without getting to the attribute.
-    """
-    for load, attribute in pairwise(dis.get_instructions(code)):
-        # From Python 3.13 on, one instruction may load two variables.
-        variable = load.argval[-1] if isinstance(load.argval, tuple) and load.argval else load.argval
-        if variable == "packet" and attribute.opname == "LOAD_ATTR" and attribute.argval == "message":
-            return True
-    return False
-
-
-def _nested_codes(code: CodeType) -> Iterator[CodeType]:
-    """Yield the code of a function, and of the comprehensions and functions inside it."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _nested_codes(constant)
+    return replace(item, covers_signals=True, signal_handling=infer_signal_handling(inner))
 
 
 def _pass_copies(predicate: Callable[..., bool]) -> Callable[..., bool]:

@@ -9,7 +9,7 @@ import pytest
 
 from precede import check, explore
 from precede.checker.support.errors import PropertyError
-from precede.models import Joint, Model, Signal, Step
+from precede.models import Joint, Model, Packet, Signal, Step
 
 CASES = Path(__file__).parents[1] / "cases" / "check"
 SIGNALS = CASES / "signal_property.py"
@@ -93,6 +93,63 @@ def test_an_exception_of_a_property_that_was_written_for_signals_is_an_error(sea
     with pytest.raises(PropertyError, match="raised TypeError") as raised:
         outcome(MIXED, lambda packet: not isinstance(packet, Signal) or packet.control > 0, **search)
     assert len(raised.value.trace.steps) == 1
+
+
+Announcement = Signal
+
+
+def is_signal(packet: Any) -> bool:
+    return isinstance(packet, Signal)
+
+
+def asks_a_helper(packet: Any) -> bool:
+    return not is_signal(packet) and packet.message.number == 1
+
+
+def uses_another_name(packet: Any) -> bool:
+    return not isinstance(packet, Announcement) and packet.message.number == 1
+
+
+def uses_getattr_on_control(packet: Any) -> bool:
+    return getattr(packet.control, "upper", None) is None and packet.message.number == 1
+
+
+def asserts_the_type(packet: Any) -> bool:
+    assert isinstance(packet, Packet)
+    return packet.control is None
+
+
+@pytest.mark.parametrize(
+    ("function", "verdict", "skipped"),
+    [
+        (asks_a_helper, "violated", 0),
+        (uses_another_name, "violated", 0),
+        (uses_getattr_on_control, "holds", 2),
+        (asserts_the_type, "holds", 2),
+    ],
+)
+def test_a_type_test_is_found_behind_other_names(function: Any, verdict: str, skipped: int) -> None:
+    found = outcome(MIXED, function)
+    assert (found["verdict"], found["skipped"]) == (verdict, skipped)
+
+
+def asserts_no_control(packet: Any) -> bool:
+    assert packet.control is None
+    return True
+
+
+@pytest.mark.parametrize(
+    "function",
+    [
+        lambda packet: isinstance(packet, Packet) or packet.control > 0,
+        lambda packet: hasattr(packet, "message") or packet.control > 0,
+        asserts_no_control,
+    ],
+    ids=["isinstance", "hasattr", "assert"],
+)
+def test_a_mistake_in_the_branch_for_signals_or_a_failed_assertion_is_not_skipped(function: Any) -> None:
+    with pytest.raises(PropertyError, match=r"raised (Type|Assertion)Error"):
+        outcome(MIXED, function)
 
 
 class Silent(Model):
