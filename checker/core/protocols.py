@@ -104,12 +104,19 @@ def require_clear_hooks(model: Model, bounds: Bounds) -> None:
     faults = {"recover": ("--restart", bounds.restarts), "peer_crashed": ("--crash", bounds.crashes)}
     hooks, helpers = find_hooks(model)
     for name, (option, limit) in faults.items():
-        if limit and name in helpers and _has_parameters_of_hook(model, name):
-            others = tuple(hook for hook in HOOKS if hook in hooks)
+        if not limit or name not in helpers:
+            continue
+        others = tuple(hook for hook in HOOKS if hook in hooks)
+        if _has_parameters_of_hook(model, name):
             raise UsageError(
                 f"{option}: {type(model).__name__} uses the name `{name}` itself, so precede cannot tell whether that "
                 f"method is its hook. In the class, write hooks = {(*others, name)!r} if it is, or hooks = {others!r} "
                 "if not"
+            )
+        if not _uses_method(type(model), name):  # nothing would ever call it, so it was probably meant as the hook
+            raise UsageError(
+                f"{option}: precede cannot call {type(model).__name__}.{name}, since {helpers[name]}. Change them, or "
+                f"write hooks = {others!r} in the class if that method is no hook"
             )
 
 

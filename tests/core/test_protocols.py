@@ -222,6 +222,21 @@ def test_a_method_that_may_be_a_hook_or_a_helper_must_be_declared_under_its_faul
     assert check(type("Declared", (WithHelper,), {"hooks": ("recover",)}), **RESTART).verdict == "holds"
 
 
+def test_an_unused_method_with_the_name_of_a_hook_and_other_parameters_is_a_usage_error_under_its_fault():
+    class Misfit(Logging):
+        def recover(self, state, me):
+            return state
+
+    class UsesIt(Misfit):
+        def start(self, me, processes):
+            return self.recover((), me)
+
+    with pytest.raises(UsageError, match=r"--restart: .* Misfit.recover, since its parameters differ .* hooks = \(\)"):
+        check(Misfit, **RESTART)
+    assert check(Misfit, **RESTART | {"restart": 0}).verdict == "holds"
+    assert check(UsesIt, **RESTART).verdict == "violated"
+
+
 def test_other_members_with_the_name_of_a_hook_are_no_hooks():
     class Helpers:
         def optional(self, state, flag):
