@@ -44,6 +44,7 @@ from .fingerprints import collision_probability, fingerprint_states
 from .folder import ExplorationFolder, read_problem
 from .jobs import SPARK_SETTINGS, Jobs
 from .level_checks import verify_levels
+from .old_levels import OLD_LABELS_NOTE
 from .search import MAX_DRIVER_STATES, SparkSearch
 from .state_vectors import batch_to_vectors
 from .worker import read_states
@@ -214,7 +215,7 @@ def _build_result(
         packets=int(np.count_nonzero(space.packets.reached[: space.packets.size[0]])),
         seconds=watch.seconds,
         peak_memory_bytes=peak_memory(),
-        labels=calls.labels(),
+        labels=None if run.has_wrong_labels else calls.labels(),
         shortest=True,
         scenario=scenario.name if scenario else None,
         notes=(*compilation_notes(), *loss_notes, *result_notes(run)),
@@ -233,6 +234,8 @@ def result_notes(run: SparkSearch) -> tuple[str, ...]:
     )
     if run.resumed_from is not None:
         notes += (f"resumed at level {run.resumed_from}; the seconds are those since then",)
+    if run.has_wrong_labels:
+        notes += (OLD_LABELS_NOTE,)
     return notes
 
 

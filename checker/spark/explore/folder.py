@@ -9,6 +9,7 @@ states/level=7/       one Parquet folder per level, here and in the other tables
 from __future__ import annotations
 
 import json
+import re
 from contextlib import ExitStack, closing, suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -25,6 +26,9 @@ from .tables import TABLES
 OMITTED_BY_DEFAULT: dict[str, Any] = {"bounds.partial_sends": None}
 MAY_DIFFER = {"tool", "digest"}
 """Fields that may differ when an exploration is resumed: the version of precede and the model's digest."""
+
+OLD_TOOL = re.compile(r"precede 0\.[0-5]\.")
+"""Matches the field `tool` of the versions before 0.6.0."""
 
 MAX_JSON_BYTES = 16 * 2**20
 """The size limit for a JSON file in the folder, in bytes."""
@@ -190,6 +194,15 @@ def read_level_records(path: StoragePath) -> list[LevelRecord]:
             raise EnvironmentProblem(f"{file}: damaged; explore into a new folder")
         records.append(record)
     return records
+
+
+def count_old_levels(path: StoragePath, levels: int) -> int:
+    """Return how many of the first `levels` levels a version before 0.6.0 has written; see `old_levels`."""
+    for level in range(levels):
+        tool = _read_json(path / "levels" / f"{level:05d}.json", LEVEL).get("tool")
+        if not OLD_TOOL.match(str(tool)):
+            return level
+    return levels
 
 
 def _read_json(path: StoragePath, format: Format) -> dict[str, Any]:

@@ -31,9 +31,9 @@ from precede.checker.search.explicit.tables import Array
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.signals import suspend_deadlines
 from ..storage import StoragePath
-from . import journal, worker
+from . import journal, old_levels, worker
 from .fingerprints import LocalFingerprints, fingerprint_states
-from .folder import ExplorationFolder, LevelRecord
+from .folder import ExplorationFolder, LevelRecord, count_old_levels
 from .jobs import Jobs
 from .journal import DAMAGED_MESSAGE, STEP_KINDS, Journal, JournalBatch, check_batch, check_reached, read_journal
 from .level_checks import check_read, check_written, count_stored_states
@@ -82,6 +82,7 @@ class SparkSearch(Search):
         """For each violated property bit, the fingerprint and level of the state, and the violating action or -1."""
         self.sizes: list[int] = []  # the number of states in each level
         self.resumed_from: int | None = None
+        self.has_wrong_labels = False
         self._states_before = self._last_transitions = 0
         self.paths: dict[tuple[Fingerprint, int], list[int]] = {}  # the actions that lead to a (state, level)
         self._run_id = uuid.uuid4().hex
@@ -96,7 +97,14 @@ class SparkSearch(Search):
     # ---- resuming ----
 
     def restore(self, records: list[LevelRecord]) -> None:
-        """Recompute the local objects of the committed levels, and restore their counts and violations."""
+        """Recompute the local objects of the committed levels, and restore their counts and violations.
+
+        Raises EnvironmentProblem if the levels are damaged, or if an old version has written them wrongly.
+        """
+        last_old_level = count_old_levels(self.folder.path, len(records)) - 1
+        if last_old_level > 0:  # level 0 has only the initial state
+            old_levels.require_same_faults(self.folder.path, self.space.bounds)
+            self.has_wrong_labels = old_levels.has_wrong_labels(self.space)
         self.fingerprints.update()
         self._mark_reached(self.initial[: self.space.processes], np.zeros(0, np.int32))
         for record in records[1:]:
@@ -111,6 +119,8 @@ class SparkSearch(Search):
             self.fingerprints.update()
             if self.fingerprints.digest() != record.digest:
                 raise EnvironmentProblem(f"{self.folder.path}: {DAMAGED_MESSAGE}")
+            if record.level == last_old_level:
+                old_levels.require_checked_signals(self.folder.path, self.space, self.monitor.by_name.values())
             self._apply_record(record)
         self.sizes = [record.states for record in records] or [1]
         self.states = sum(self.sizes)
