@@ -67,7 +67,10 @@ def prove(
             report(error.report, trace_target, json_target)
         raise
     try:
-        return report(outcome, trace_target, json_target)
+        exit_code = report(outcome, trace_target, json_target)
+        if trace_target is None and outcome.trace and outcome.long_runs and outcome.long_runs.violation:
+            console_for(json_target).print("\n--trace FILE writes the counterexample, which is too long to show")
+        return exit_code
     finally:
         if smt2 is not None:
             _print_conditions(smt2, save_conditions(outcome, smt2), json_target)

@@ -8,11 +8,13 @@ from dataclasses import replace
 from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
 from precede.checker.core.trace.lifetimes import hold_intervals, packet_lifetimes, sender_waits
 from precede.checker.core.trace.signals import name_packet
+from precede.checker.core.trace.values import printable
 from .chart import Arrow, Chart, Mark, Row, Wait
 
 
 def chart_of(trace: Trace) -> Chart:
     """Return the chart of a trace: a row for each step, an arrow for each packet, and the violation marked."""
+    trace = trace.without_waits_of_failure()
     names, violation = trace.names, trace.violation
     culprits = {violation.message, violation.before} - {None} if violation else set()
     scene = violation.process if violation else None
@@ -34,14 +36,21 @@ def chart_of(trace: Trace) -> Chart:
         )
         for life in lifetimes
     ]
+    at_senders = sender_waits(trace)
+    if trace.ends_in_program_failure:  # a send that fails transmits nothing, but does not hold its message back
+        at_senders = tuple(hold for hold in at_senders if hold.since < len(trace.steps) - 1)
     waits = [
         Wait(hold.process - 1, hold.since, hold.until, names.message(hold.message), hold.message in culprits)
-        for hold in (*hold_intervals(trace), *sender_waits(trace))
+        for hold in (*hold_intervals(trace), *at_senders)
     ]
     packets = {life.packet.number: life.packet for life in lifetimes}
-    withheld = {hold.since for hold in sender_waits(trace)}
+    withheld = {hold.since for hold in at_senders}
     rows = [_row(trace, step, packets, i in withheld) for i, step in enumerate(trace.steps)]
-    if violation and trace.violated_after and trace.loop is None:
+    if trace.ends_in_program_failure:
+        rows[-1] = replace(rows[-1], mark="wrong", note="the program fails")
+    elif trace.failing_next_step and rows:
+        rows[-1] = replace(rows[-1], note=f"next, the model fails in {printable(trace.failing_next_step)}")
+    elif violation and trace.violated_after and trace.loop is None:
         rows[trace.violated_after - 1] = _mark_violation(trace, rows[trace.violated_after - 1])
     columns = [names.process(p) for p in range(1, trace.bounds.processes + 1)]
     return Chart(columns, rows, arrows, waits, trace.loop)

@@ -152,9 +152,9 @@ class _EvidenceCounter:
             predicate = "a state predicate" if len(parts) == 1 else f"its state predicate {self._quote(predicates)}"
             self.evidence.scopes[name] = f"{predicate} also checked as an invariant"
             return None
-        reason = f"{subject} is a state predicate, which TLC evaluates only in the initial state"
+        reason = f"{subject} is a state predicate, so as a property it says nothing beyond the initial state"
         if verdict is Verdict.VIOLATED:
-            reason += ", and a later state breaks it"
+            remedy = f"if you mean every state, it is violated: to see the run, {remedy}"
         return Count(0, reason, remedy)
 
     def _check_conditions(self, name: str, parts: list[Part]) -> Count | None:

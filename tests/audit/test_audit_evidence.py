@@ -242,3 +242,9 @@ def test_spark_gives_the_same_answers():
         for name, key in (("reversed.csv", "message_id"), ("key-differs.csv", "customer")):
             on_spark, local = (precede.audit(CASES / name, key=key, spark=one).as_json() for one in (spark, None))
             assert (on_spark["exit_code"], on_spark["answer"]) == (3, local["answer"])
+
+
+@pytest.mark.parametrize("field", ["key", "partition_key", "order_id", "account_id", "partition", "colour"])
+def test_a_key_is_suggested_for_the_names_that_the_manual_gives(tmp_path, field):
+    log = write_log(tmp_path, events(f"s send a {field}=1; s send b {field}=2; c consume b; c consume a"))
+    assert (f"--key {field}" in " ".join(str(precede.audit(log)).split())) == (field != "colour")

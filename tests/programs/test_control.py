@@ -101,6 +101,14 @@ def test_a_jump_of_the_clock_is_in_the_trace_and_can_be_replayed(capsys):
     assert check(program=command, timers=0, **SMALL).holds
 
 
+def test_the_step_in_which_a_program_fails_is_not_shown_as_a_wait(capsys):
+    command = node(on_receive("assert False, 'broken'"))
+    assert run(["check", "--program", command, "--processes", "2", "--sends", "1"]) == 75
+    shown = capsys.readouterr().out
+    assert "┃  the program fails" in shown or "|  the program fails" in shown
+    assert not any(words in shown for words in ("it waits", "still waiting", "not delivered"))
+
+
 def test_a_crash_gives_the_shortest_run_as_a_trace(capsys):
     command = node(on_receive("assert not waiting, 'full'"))
     words = ["--program", command, "--processes", "2", "--sends", "3", "--trace", "t.json", "--json", "r.json"]

@@ -13,6 +13,7 @@ from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace import read_trace, write_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.prover import long_runs
+from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.long_runs.coverage import LineCoverage
 from precede.checker.prover.long_runs.workloads import plan_workloads
@@ -133,6 +134,21 @@ def test_other_stalls_replay_too(model, workload, message, tmp_path):
     found, calls = check_delivery(model)
     assert (found.violating_run.workload, found.violation.message) == (workload, message)
     assert replay_from_file(found.record_trace(calls), calls, tmp_path).violation == "there"
+
+
+def test_each_violation_has_its_own_run_and_the_trace_has_that_of_the_exit_code(tmp_path):
+    problem = build_problem(f"{CASES}/capped_clock.py:Capped")
+    names = ["CausalOrder", "Delivery"]
+    found = run_long(problem.calls, names, effort=100, unproved=names)
+    trace = found.record_trace(problem.calls)
+    assert (list(found.violations), found.violation.exit_code) == (["Delivery", "CausalOrder"], 12)
+    assert (trace.violation.property, trace.bounds.processes) == ("CausalOrder", 3)
+    assert replay_from_file(trace, problem.calls, tmp_path).violation == "there"
+    shown = "\n".join(map(str, Outcome(problem, 1, violated=names, long_runs=found, trace=trace).lines()))
+    assert "violated: Delivery; in a long run (stream) of 2 processes" in shown and "--trace" not in shown
+    assert "violated: CausalOrder; in a long run (dialogue) of 3 processes" in shown
+    unrecordable = replace(found, schedule=found.schedule[:-1])
+    assert unrecordable.record_trace(problem.calls).violation.property == "Delivery"
 
 
 class Heartbeat(Plain):

@@ -78,6 +78,10 @@ def test_the_command_prints_the_run_and_then_one_line(tmp_path: Path, capsys: py
     printed = capsys.readouterr()
     assert printed.out.startswith("the model fails in step 3: receive ") and printed.err.count("\n") == 1
     assert len(read_trace(tmp_path / "run.json").steps) == 2
+    assert run(["trace", "show", str(tmp_path / "run.json")]) == 0
+    for text in (printed.out, capsys.readouterr().out):  # the drawn steps are not at fault
+        assert "next, the model fails in step 3" in text and "Next, the model fails in step 3: receive" in text
+        assert "NoFailure is violated" not in text
 
 
 @pytest.mark.slow("directed")

@@ -26,7 +26,7 @@ sweep = pytest.mark.external
 @pytest.mark.parametrize(
     ("arguments", "code", "words"),
     [
-        ("Two.tla --property Small", 3, "only in the initial state, and a later state breaks it"),
+        ("Two.tla --property Small", 3, "the initial state; if you mean every state, it is violated"),
         pytest.param("Swap.tla --invariant NotNegative", 3, "differs from its PlusCal algorithm (in L)", marks=sweep),
         pytest.param("Moved.tla", 0, "holds: no deadlock and assertions", marks=sweep),
         pytest.param("Sym.tla", 0, "holds: Each", marks=sweep),
@@ -93,7 +93,7 @@ def check_module(folder: Path, body: str, config: str, **options):
 
 
 CHECK_P = "SPECIFICATION Spec PROPERTY P "
-BROKEN_LATER = "only in the initial state, and a later state breaks it"
+BROKEN_LATER = "the initial state; if you mean every state, it is violated"
 VACUOUS = {
     "behind a definition": ("Q == Small\nP == Q", CHECK_P, BROKEN_LATER),
     "conjoined": (r"P == Small /\ Often", CHECK_P, "Small in P is a state predicate"),

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from precede.checker.support.hooks import html_renderers
 from precede.models import Message
 from ..bounds import Bounds, ReplicaBounds
 from ..causal_past import MessageId
-from ..external import Recording
+from ..external import NO_FAILURE, Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
 from .values import Value, stored_classes
@@ -213,6 +213,34 @@ class Trace:
     def violated_after(self) -> int:
         """The number of steps up to the violation: all of them, unless the run continued after it."""
         return len(self.steps) if self.violation is None or self.violation.step is None else self.violation.step
+
+    @property
+    def ends_in_program_failure(self) -> bool:
+        """Whether the last step is the one in which an external program fails."""
+        if self.violation is None or self.program is None or self.is_of_replicas or not self.steps:
+            return False
+        is_last = self.violated_after == len(self.steps)
+        return is_last and self.violation.property == NO_FAILURE and self.violation.process is not None
+
+    @property
+    def failing_next_step(self) -> str | None:
+        """The step after the last one, if the model raises an exception in it: "step 3: receive 1.2 at 2".
+
+        It has no outcome to record, so only the explanation names it.
+        """
+        if self.violation is None or self.violation.property != NO_FAILURE:
+            return None
+        _, found, label = self.violation.explanation.partition(f" fails in step {len(self.steps) + 1}: ")
+        return f"step {len(self.steps) + 1}: {label}" if found and self.violation.process is None else None
+
+    def without_waits_of_failure(self) -> Trace:
+        """Return the trace to show: a failed program takes no more packets, but that is no wait of its algorithm."""
+        if not self.ends_in_program_failure:
+            return self
+        *earlier, last = self.steps
+        waited, held = (earlier[-1].waiting, earlier[-1].held) if earlier else ((), ())
+        last = replace(last, waiting=tuple(one for one in last.waiting if one in waited), held=held)
+        return replace(self, steps=(*earlier, last))
 
     def _repr_html_(self) -> str:
         """Render the run in a notebook, as an interactive viewer."""

@@ -36,6 +36,7 @@ def run_lines(
     processes = range(1, trace.bounds.processes + 1)
     if process is not None and process not in processes:
         raise UsageError(f"--process {process}: the processes of this trace are 1 to {trace.bounds.processes}")
+    trace = trace.without_waits_of_failure()
     lines = []
     if initial and not trace.is_of_log:
         lines.append("Initial states")
@@ -141,7 +142,9 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
         cut = [p for earlier in trace.steps[:number] for p in earlier.packets if p.number in step.cut]
         listed = ", ".join(f"{name_packet(trace, p)} to {names.place(p.to)}" for p in cut)
         lines.append(f"       never transmitted: {listed}")
-    if not trace.is_of_replicas and (delivers := _format_deliveries(step, names)):
+    if trace.ends_in_program_failure and number == len(trace.steps):
+        lines.append("       the program fails")
+    elif not trace.is_of_replicas and (delivers := _format_deliveries(step, names)):
         lines.append(f"       {delivers}")
     if step.held:
         lines.append(f"       arrived and not delivered: {_format_copies(step.held, names)}")
@@ -198,6 +201,8 @@ def _final_lines(trace: Trace) -> list[str]:
     violation = trace.violation
     assert violation is not None
     lines = [_format_violation(violation)] if trace.violated_after == len(trace.steps) else []
+    if trace.failing_next_step:
+        lines = [f"Next, the model fails in {printable(trace.failing_next_step)}."]
     if trace.loop is not None:
         lines.append(f"{describe_loop(trace)}, for ever")
     pending = [f"{name_packet(trace, p)} at {trace.names.place(p.to)}" for p in in_transit_at_end(trace)]

@@ -150,9 +150,9 @@ class Outcome(JobResult):
     @property
     def explanation(self) -> str | None:
         """The description of the violation at the end of the counterexample, if there is one."""
-        if self.long_runs and self.long_runs.violation:
-            return str(self.long_runs.violation)
-        return self.trace.violation.explanation if self.trace and self.trace.violation else None
+        if self.trace and self.trace.violation:
+            return self.trace.violation.explanation
+        return str(self.long_runs.violation) if self.long_runs and self.long_runs.violation else None
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the report for the terminal."""
@@ -180,10 +180,14 @@ class Outcome(JobResult):
                 yield from self._format_advice()
 
     def _format_long_violation(self, long_runs: LongRuns) -> Iterator[str | Text]:
-        run = long_runs.violating_run
-        yield f"violated: {', '.join(self.violated)}; in a long run ({run.workload}) of {run}\n"
-        yield from map(str, long_runs.violations.values())
-        yield "--trace FILE writes the run" if self.trace else "the run does not fit into a trace"
+        for name, violation in long_runs.violations.items():
+            run = long_runs.find_run(name)
+            yield f"violated: {name}; in a long run ({run.workload}) of {run}"
+            yield f"  {violation}"
+        if self.trace is None:
+            yield "no violating run fits into a trace"
+        elif self.trace.violation and len(long_runs.violations) > 1:
+            yield f"the counterexample is the run that violates {self.trace.violation.property}"
         if self.falsely_proved:
             yield f"Z3 had proved the property of the translated model; {INTERNAL_ERROR}"
         else:

@@ -19,6 +19,7 @@ from precede.checker.core.stuck_calls import poll_stuck_calls
 from precede.checker.core.trace import Trace
 from precede.checker.support.errors import ModelError, PropertyError
 from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import worst_exit_code
 from .counterexample import record_failure, record_violation
 from .coverage import LineCoverage
 from .model_code import ModelCode
@@ -51,10 +52,11 @@ class RunSize(NamedTuple):
 class LongRuns:
     """The result of `run_long`.
 
-    `violation` is the first of the `violations`, and `schedule` has the events of its run. `sampled` names the
-    properties checked at only some steps, `never_ran` has the uncovered lines by file, and `constants_beyond` the
-    model's integer constants that no run's message count exceeded. `evaluated` counts, for each property, the
-    instances that could have violated it. A property of packets says nothing of its `skipped_signals`.
+    Each of the `violations` has a run of its own. `violation` is the one that decides the exit code, and `schedule` has
+    the events of its run; `lesser` has the others, with theirs. `sampled` names the properties checked at only some
+    steps, `never_ran` has the uncovered lines by file, and `constants_beyond` the model's integer constants that no
+    run's message count exceeded. `evaluated` counts, for each property, the instances that could have violated it. A
+    property of packets says nothing of its `skipped_signals`.
     """
 
     runs: list[RunSize] = field(default_factory=list)
@@ -64,6 +66,7 @@ class LongRuns:
     violation: Violation | None = None
     schedule: Schedule = ()
     violations: dict[str, Violation] = field(default_factory=dict)
+    lesser: list[tuple[Violation, Schedule]] = field(default_factory=list)
     evaluated: Counter[str] = field(default_factory=Counter)
     judged_signals: Counter[str] = field(default_factory=Counter)
     skipped_signals: Counter[str] = field(default_factory=Counter)
@@ -71,7 +74,22 @@ class LongRuns:
     @property
     def violating_run(self) -> RunSize:
         """The run that ends in `violation`."""
-        return next(run for run in self.runs if run.violated)
+        assert self.violation is not None
+        return self.find_run(property_name(self.violation.item))
+
+    def find_run(self, name: str) -> RunSize:
+        """Return the run that violates the property with this name."""
+        return next(run for run in self.runs if run.violated == name)
+
+    def add_violation(self, violation: Violation, schedule: Schedule) -> None:
+        """Record a violation with its run. It becomes `violation` if its exit code beats that of all earlier ones."""
+        self.violations[property_name(violation.item)] = violation
+        if self.violation is not None:
+            if worst_exit_code([self.violation.exit_code, violation.exit_code]) == self.violation.exit_code:
+                self.lesser.append((violation, schedule))
+                return
+            self.lesser.append((self.violation, self.schedule))
+        self.violation, self.schedule = violation, schedule
 
     @property
     def has_stuck_call(self) -> bool:
@@ -103,10 +121,14 @@ class LongRuns:
         }
 
     def record_trace(self, calls: ModelCalls) -> Trace | None:
-        """Return the counterexample as a trace, or None if there is none or it exceeds the limits of traces."""
+        """Return the counterexample as a trace; a lesser one if it exceeds the limits of traces; or None."""
         if self.violation is None:
             return None
-        return record_violation(calls, self.violating_run.processes, self.schedule, self.violation)
+        for violation, schedule in [(self.violation, self.schedule), *self.lesser]:
+            processes = self.find_run(property_name(violation.item)).processes
+            if trace := record_violation(calls, processes, schedule, violation):
+                return trace
+        return None
 
 
 def run_long(
@@ -185,9 +207,7 @@ def _execute(
         stopped = str(reason)
     except Violation as violation:
         violated = property_name(violation.item)
-        result.violations[violated] = violation
-        if result.violation is None:
-            result.violation, result.schedule = violation, tuple(run.schedule)
+        result.add_violation(violation, tuple(run.schedule))
     except (ModelError, PropertyError) as error:
         failure = type(error)(f"{error}, in a long run of {size()}")
         if result.violation is None:  # otherwise the violation is reported instead
