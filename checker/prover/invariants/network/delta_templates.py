@@ -106,4 +106,4 @@ def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Itera
                 carries = smt.substitute(carries, {one.to: TO, NUMBER: smt.plus(STATE_PAST.known(ME), 1)})
                 if carries.free.keys() <= {ME, TO, *axes}:
                     *_, destination = DEST.axes
-                yield smt.expand(carries, {DEST: smt.eq(destination, TO)})
+                    yield smt.expand(carries, {DEST: smt.eq(destination, TO)})
