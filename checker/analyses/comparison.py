@@ -175,10 +175,12 @@ class Tally:
         if values is None:
             return
         self.count += 1
-        self.equal += values.a == values.b
+        if values.a == values.b:
+            self.equal += 1
         for side, own in zip(SIDES, values, strict=True):
             self.totals[side] += own if isinstance(own, int) else len(own)
-            self.more[side] += has_more(values, side)
+            if has_more(values, side):
+                self.more[side] += 1
 
 
 class Recorder:

@@ -116,7 +116,7 @@ def write_specification(problem: Problem, folder: Path) -> list[str]:
     """Write the active modules and a configuration, and return a report. Never overwrites a module that differs."""
     model = problem.calls.loaded.name
     name = SPEC_MODULES[model]
-    refined = ("CausalMulticast", *["SemanticMulticast"] * problem.calls.model.semantic)
+    refined = ("CausalMulticast", "SemanticMulticast") if problem.calls.model.semantic else ("CausalMulticast",)
     files = {folder / f"{module}.tla": read_module(module) for module in (*list_extended_modules(name), *refined)}
     try:
         for file, text in files.items():

@@ -358,7 +358,8 @@ class _StarvationSearch:
             owing -= {move.event.process}
         elif isinstance(move.event, JointEvent):
             owing -= {0}
-        return WaitingState(move.after, state.message, state.later + isinstance(move.event, SendEvent), owing)
+        later = state.later + 1 if isinstance(move.event, SendEvent) else state.later
+        return WaitingState(move.after, state.message, later, owing)
 
     def attempt_send(self, state: WaitingState, path: EventList) -> list[tuple[WaitingState, EventList]]:
         """Send the message if that is still due and possible; return the outcomes in which no packet of it leaves."""

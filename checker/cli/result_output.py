@@ -49,7 +49,7 @@ def report(result: JobResult, trace_target: str | None, json_target: str | None)
         if is_open_requested():
             out.print("\n" + ("no counterexample, so no page" if result.trace is None else open_run(result.trace)))
         elif (lines := page_command(trace_target)) and _has_run(result, trace_target):
-            out.print("\n" * (trace_target is None) + "\n".join(lines))
+            out.print(("\n" if trace_target is None else "") + "\n".join(lines))
 
     with ExitStack() as remaining:  # runs the callbacks in reverse order
         if json_target is not None and hasattr(result, "as_json"):  # the run to an exception is no result

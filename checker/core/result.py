@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
 from precede.checker.support.formats import RESULT
 from precede.checker.support.hooks import html_renderers
+from precede.checker.support.progress import counted
 from precede.checker.support.stop_reason import StopReason, reason_of
 from .bounds import Bounds
 from .causal_past import MessageId
@@ -128,7 +129,7 @@ class SendingReport(NamedTuple):
                 f"the algorithm delays sends, and the search for a blocked sender is incomplete ({self.stopped}); "
                 "`precede check --property SendProgress` decides it"
             )
-        sends = f"{self.allowed} send{'s' * (self.allowed != 1)}"
+        sends = counted(self.allowed, "send")
         if self.reached is None:
             lines.append(f"it is not known whether any run reaches {sends}")
         elif self.reached < self.allowed:

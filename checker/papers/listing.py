@@ -9,6 +9,7 @@ from rich.text import Text
 
 from precede.checker.core.departures import credit_title
 from precede.checker.render.report import format_table
+from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from .report import spell_out_verdict, style_verdict
 from .rows import RegistryRow
@@ -44,9 +45,9 @@ def format_totals(rows: Sequence[RegistryRow]) -> str:
     """Format the number of rows, and of each verdict: "5 claims: 3 proved, 2 open"."""
     kinds = Counter("claim" if row.is_claim else "reading" for row in rows)
     verdicts = Counter(row.verdict for row in rows)
-    counted = " and ".join(f"{count} {kind}{'s' * (count != 1)}" for kind, count in sorted(kinds.items()))
+    totals = " and ".join(counted(count, kind) for kind, count in sorted(kinds.items()))
     order = [verdict for verdict in dict.fromkeys([*VERDICT_ORDER, *verdicts]) if verdicts[verdict]]
-    return f"{counted}: {', '.join(f'{verdicts[verdict]} {spell_out_verdict(verdict)}' for verdict in order)}"
+    return f"{totals}: {', '.join(f'{verdicts[verdict]} {spell_out_verdict(verdict)}' for verdict in order)}"
 
 
 def _model_title(row: RegistryRow) -> str:

@@ -86,7 +86,7 @@ class Node(ProgramState):
         self.fired: int = parent.fired if parent else 0
         self.multicasts: frozenset[Message] = parent.multicasts if parent else frozenset()
         jump = _measure_jump(me, parent, event, line)
-        self.jumps: tuple[int, ...] = (parent.jumps if parent else ()) + (jump,) * bool(jump)
+        self.jumps: tuple[int, ...] = (parent.jumps if parent else ()) + ((jump,) if jump else ())
         self.time: int = time_of_input(me, parent, event, jump)
         self.reads_clock = reply.clock
         self._script: tuple[bytes, list[bytes]] | None = None
@@ -252,9 +252,10 @@ def build_step(node: Node, batches: str = "none", is_atomic: bool = False) -> St
         elif message.sender != node.me:
             advice = 'deliver a message only at the processes in the "to" of its send, or check with --dests broadcast'
             raise ProtocolViolation(f"delivered {_format_id(id)} at a process that is no destination of it", advice)
-    name = ", ".join(
-        [TIMER_STEP_NAME] * (event is None) + ([f"{describe_jumps(node.jump)} later"] if node.jump else [])
-    )
+    name_parts = [TIMER_STEP_NAME] if event is None else []
+    if node.jump:
+        name_parts.append(f"{describe_jumps(node.jump)} later")
+    name = ", ".join(name_parts)
     packets = tuple([_build_packet(node, packet, batches) for packet in reply.packets])
     if len(delivered) > 1 and (is_atomic or reply.atomic or node.root.reply.atomic):
         return Step(node, packets, atomic(delivered), None, name)
@@ -290,7 +291,8 @@ def _count_timer_firings(node: Node) -> int:
     if isinstance(node.event, Message) or any(is_new):
         return 0
     is_idle = isinstance(node, MergingNode) and reply.state == before.reply.state and not reply.packets
-    return before.fired + (node.event is None and not is_idle)  # an idle timer adds no states, so it needs no bound
+    # An idle timer adds no states, so it needs no bound.
+    return before.fired + 1 if node.event is None and not is_idle else before.fired
 
 
 def _build_packet(node: Node, packet: OutgoingPacket, batches: str) -> Packet | Signal:

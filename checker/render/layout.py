@@ -282,7 +282,8 @@ def _assign_slots(arrows: list[Arrow]) -> list[Arrow]:
     for arrow in arrows:
         slot = next_slot.get(arrow.to, 0)
         placed.append(replace(arrow, slot=slot))
-        next_slot[arrow.to] = slot + arrow.is_in_transit
+        if arrow.is_in_transit:
+            next_slot[arrow.to] = slot + 1
     return placed
 
 

@@ -108,7 +108,8 @@ MARKS: dict[str, Callable[[float, float, Role], list[str]]] = {
 
 def delivery_squares(x: float, y: float, roles: list[Role], is_delivery: bool) -> list[str]:
     """Draw a square for each delivery of a step: right of the step's mark, or at it if that is a delivery."""
-    xs = [x + SQUARE_SPACING * (i + (not is_delivery)) for i in range(len(roles))]
+    first = 0 if is_delivery else 1
+    xs = [x + SQUARE_SPACING * (first + i) for i in range(len(roles))]
     return [part for at, role in zip(xs, roles[:MAX_SQUARES], strict=False) for part in deliver_mark(at, y, role)]
 
 

@@ -103,7 +103,9 @@ def fit_lines(lines: Iterable[Cell], hang: int = 2) -> list[Text]:
         text = line.plain.lstrip()
         prose, *command = match.groups() if (match := ENDS_IN_COMMAND.fullmatch(text)) else (text,)
         parts = [*wrap_text(prose, width - indent - hang), *command]
-        fitted += [Text(" " * (indent + hang * bool(i)) + part, style=line.style) for i, part in enumerate(parts)]
+        fitted += [
+            Text(" " * (indent + hang if i else indent) + part, style=line.style) for i, part in enumerate(parts)
+        ]
     return fitted
 
 

@@ -214,7 +214,8 @@ class Replicas:
         if history.reply is UNANSWERED:
             history.reply = reply
             self.answered += 1
-            self.receipts += history.line.startswith(b'{"type":"receive"')
+            if history.line.startswith(b'{"type":"receive"'):
+                self.receipts += 1
         elif not is_same_json(history.reply.line, line):
             raise NondeterministicReply(history.reply.line, line)
 

@@ -30,7 +30,8 @@ class ReplicaProblem:
     @property
     def properties(self) -> tuple[str, ...]:
         """The names of the properties, without NoFailure."""
-        return (CONVERGENCE,) * self.convergence + tuple(invariant.name for invariant in self.invariants)
+        names = tuple(invariant.name for invariant in self.invariants)
+        return (CONVERGENCE, *names) if self.convergence else names
 
 
 def build_replica_problem(

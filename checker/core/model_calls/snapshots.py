@@ -65,7 +65,8 @@ class PureModel:
             return getattr(self.model, method)(*arguments)
         is_due = self._results < INSPECTED_CALLS or self._results % self._inspection_interval == 0
         result = self.evaluate(method, arguments, is_due)
-        self._results += result is not None
+        if result is not None:
+            self._results += 1
         return result
 
     def evaluate(self, method: str, arguments: tuple[Any, ...], inspects: bool = True) -> Any:

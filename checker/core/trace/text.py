@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from ..bounds import Bounds, ReplicaBounds, describe_send_atomicity
 from ..departures import credit_title, qualify_title, readings_suffix
@@ -102,10 +103,10 @@ def _format_dests(bounds: Bounds) -> str:
 
 
 def _format_faults(bounds: Bounds) -> str:
-    nouns = ("duplicate", "loss", "crash", "restart")
+    nouns = {"duplicate": "duplicates", "loss": "losses", "crash": "crashes", "restart": "restarts"}
     counts = [
-        f"1 {noun}" if count == 1 else f"{count} {noun}{'s' if noun[-1] in 'et' else 'es'}"
-        for noun, count in zip(nouns, bounds.faults, strict=True)
+        counted(count, noun, plural)
+        for (noun, plural), count in zip(nouns.items(), bounds.faults, strict=True)
         if count
     ]
     return ", at most " + ", ".join(counts) + describe_send_atomicity(bounds) if counts else ""

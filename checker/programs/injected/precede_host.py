@@ -37,7 +37,7 @@ class _Waiter:
 
     def __init__(self, is_ready: Callable[[], object], timeout: float | None = None) -> None:
         self.is_ready = is_ready
-        self.deadline = None if timeout is None else virtual.now + int(timeout * 1e9) + (timeout > 0) * 1000
+        self.deadline = None if timeout is None else virtual.now + int(timeout * 1e9) + (1000 if timeout > 0 else 0)
         self.turn = _allocate()
         self.turn.acquire()
 
