@@ -95,13 +95,18 @@ class Comparison:
         """Return (measure or "deliveries", side that has more, difference) for each difference with a run."""
         found = [(DELIVERIES, side, self.exclusive_deliveries[side]) for side in SIDES]
         found += [(measure, side, c.more[side]) for measure, c in self.measures.items() if c for side in SIDES]
-        return [entry for entry in found if entry[2].schedule is not None]
+        return [(kind, side, difference) for kind, side, difference in found if difference.schedule is not None]
 
     def first_difference(self) -> tuple[str, str, Difference] | None:
         """Return the most important difference: deliveries before facts before sizes, then the shorter run."""
         found = self.differences()
-        same_kind = [entry for entry in found if entry[0] == found[0][0]]
-        return min(same_kind, key=lambda entry: len(entry[2].schedule or ()), default=None)
+        if not found:
+            return None
+        kind, _, _ = found[0]
+        candidates = [(side, difference) for other_kind, side, difference in found if other_kind == kind]
+        lengths = [len(difference.schedule or ()) for _, difference in candidates]
+        side, shortest = candidates[lengths.index(min(lengths))]
+        return kind, side, shortest
 
 
 def compare_models(
@@ -309,7 +314,11 @@ class Recorder:
         values = self.measure_both(measure, subject)
         assert values is not None
         more, less = own_and_other(values, side)
-        where = f"process {taken.states[0][0]}" if measure == STATE_FACTS else _describe_copy(subject)
+        if measure == STATE_FACTS:
+            process, _ = taken.states[0]
+            where = f"process {process}"
+        else:
+            where = _describe_copy(subject)
         if isinstance(more, frozenset):
             return f"{where} in {own}, not in {other}: {_describe_facts(more - less)}"
         return f"{where} has {more} {measure} in {own}, {less} in {other}"

@@ -95,9 +95,10 @@ def find_difference(
         while not must_stop(sent):
             for child, queue in pending.items():
                 while sum(map(len, queue)) < PENDING_LINES and (chunk := next(chunks, None)):
-                    child.write(chunk[0])
-                    queue.append(chunk[1])
-                    sent += chunk[1].count(chunk[1][0])
+                    inputs, nodes = chunk
+                    child.write(inputs)
+                    queue.append(nodes)
+                    sent += nodes.count(nodes[0])  # each sequence starts at the root
                 child.write(b"")
             busy = [child for child, queue in pending.items() if queue]
             if not busy:

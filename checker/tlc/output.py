@@ -26,6 +26,14 @@ APPLICATION = re.compile(r"(\w+)(\([^()]*(\([^()]*\)[^()]*)*\))?")
 NO_ACTIONS = ("TRUE", "FALSE", "UNCHANGED", "ENABLED", "Assert", "Print", "PrintT")
 
 
+class _OpenMessage(NamedTuple):
+    """A message whose end marker is still to come, with the parts of its text so far."""
+
+    number: int
+    severity: int
+    parts: list[str]
+
+
 class ActionCount(NamedTuple):
     """The coverage of one action of the specification.
 
@@ -207,7 +215,7 @@ class TlcOutput:
     read_source: Callable[[str], str] = read_module
     _is_parsed: bool = False
     _is_trace_final: bool = False
-    _open: list[tuple[int, int, list[str]]] = field(default_factory=list)
+    _open: list[_OpenMessage] = field(default_factory=list)
 
     def feed(self, line: str) -> None:
         """Parse one line of output. A message may begin in the middle of a line, and inside another message."""
@@ -216,12 +224,12 @@ class TlcOutput:
             self._add_text(line[position : marker.start()])
             position = marker.end()
             if marker[1]:
-                self._open.append((int(marker[1]), int(marker[2]), []))
+                self._open.append(_OpenMessage(int(marker[1]), int(marker[2]), []))
             elif self._open:
                 number, severity, parts = self._open.pop()
                 text = "".join(parts).removesuffix("\n")
                 if self._open:  # the cause of an error
-                    self._open[-1][2].append(text)
+                    self._open[-1].parts.append(text)
                     self.codes.add(number)
                 else:
                     self.parse_message(number, severity, text)
@@ -229,7 +237,7 @@ class TlcOutput:
 
     def _add_text(self, text: str) -> None:
         if self._open:
-            self._open[-1][2].append(text)
+            self._open[-1].parts.append(text)
         elif text.strip() and self._is_parsed:
             self.printed_lines += 1
             if len(self.printed) < MAX_KEPT_LINES:

@@ -100,9 +100,17 @@ def _read_input(size: int) -> bytes:
     return data
 
 
+def _is_last_step_of_run() -> bool:
+    """Return whether no further input has been read, or the next one has a seed and so starts another run."""
+    if len(_unanswered) == 1:
+        return True
+    next_seed, _ = _unanswered[1]
+    return bool(next_seed)
+
+
 def _end_step() -> bytes:
     """Return the remarks on the step that has just been answered, and begin the next one."""
-    if "random" not in _reported and (len(_unanswered) == 1 or _unanswered[1][0]):  # the last step of a run
+    if "random" not in _reported and _is_last_step_of_run():
         virtual.note_random_use()
     loop = sys.modules["asyncio"]._get_running_loop() if hasattr(sys.modules.get("asyncio"), "run") else None
     if any(not timer.cancelled() for timer in getattr(loop, "_scheduled", ())):
