@@ -6,6 +6,14 @@
 Here `blocked` holds at the start of p's iteration if it held at first, or some entry ahead of p is urgent. Such a
 formula exists for a Boolean or a set that changes in one direction only; both are called *flags* here. The body may
 also append to a list, remove entries from another, and `break`. A *part* is a leaf field of a variable.
+
+`_Scan.run` executes the body twice, for an arbitrary entry of the queue:
+
+1. from the values before the loop, only to learn which parts change;
+2. from unknown values of these parts, which gives the effect of any one iteration.
+
+From that effect it derives each flag at the start of an iteration, as above, and then all values after the loop.
+`Carried` has the variables that pass from one iteration to the next. `heap` explains slots, sites and sharing.
 """
 
 from __future__ import annotations
@@ -16,6 +24,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial, reduce
 from itertools import count
+from typing import NamedTuple
 
 from ..smt import terms as smt
 from ..smt.solver import is_valid
@@ -44,12 +53,13 @@ class Carried:
     def __init__(self, run: ScanInterpreter, node: ast.stmt, written: Collection[str]) -> None:
         variables, sites = run.scope.variables, run.heap.sites
         self.run, self.first_site, self.first_write = run, run.heap.count, len(run.heap.writes)
-        objects = [x for x in map(run.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict)]
-        evident = [slot for x in objects for one in x.origins for slot in one.site.initial]
-        slots = [n for n in variables if n in (*evident, *written) and set(sites[n].indexes) <= set(run.loop_variables)]
+        # The loop changes the collections that its text mutates, and the slots that an earlier attempt has `written`.
+        mutated = [x for x in map(run.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict)]
+        changed = {slot for x in mutated for origin in x.origins for slot in origin.site.initial} | set(written)
+        slots = [n for n in variables if n in changed and set(sites[n].indexes) <= set(run.loop_variables)]
         values = {n: run.resolve(variables[n]) for n in (*run.rebound_names(node), *slots) if n in variables}
-        everything = Sharing().widen(values, smt.FALSE)
-        self.inside = [n for n, x in run.heap.slots_in(variables).items() if everything.covers(sites[n])]
+        contents = Sharing().widen(values, smt.FALSE)  # only the ancestors matter; FALSE skips the test for sharing
+        self.inside = [n for n in run.heap.slots_in(variables) if contents.covers(sites[n])]
         self.values: Variables = {n: x for n, x in values.items() if n not in self.inside}
         self.names = list(dict.fromkeys([*run.rebound_names(node), *self.values]))
         self.sharing = Sharing().widen(self.values, run.path, overlaps=False)
@@ -97,32 +107,35 @@ class ScanInterpreter(MethodInterpreter):
         return super().execute(node)
 
     def _try_scan(self, node: ast.For, queue: SymCollection) -> bool:
-        """Execute the loop as a scan, again whenever it changes further slots. Return False if that fails."""
+        """Execute the loop as a scan. If that fails, undo it and return False.
+
+        Which slots the body changes shows only when it is executed. So an attempt that meets further ones is undone,
+        and repeated with these among the carried variables.
+        """
         scope, heap, written = self.scope, self.heap, set[str]()
-        before, checkpoint, first_write, first_site = (
-            dict(scope.variables),
-            len(self.obligations),
-            len(heap.writes),
-            heap.count,
-        )
-        own = {slot for one in queue.origins for slot in one.site.initial}
+        variables_before, first_obligation = dict(scope.variables), len(self.obligations)
+        first_write, first_site = len(heap.writes), heap.count
+        queue_slots = {slot for one in queue.origins for slot in one.site.initial}
         while True:
-            running, others, scans = smt.TRUE, set[str](), list[_Scan]()
+            no_break_yet, scans = smt.TRUE, list[_Scan]()
             try:
                 for entry in sym.branches(queue):
-                    scans.append(_Scan(self, node, entry._replace(test=smt.and_(entry.test, running)), written))
-                    running = smt.and_(running, smt.not_(scans[-1].run()))
-                    _require(not scans[-1].carried.find_other_slots())
+                    scan = _Scan(self, node, entry._replace(test=smt.and_(entry.test, no_break_yet)), written)
+                    scans.append(scan)
+                    no_break_yet = smt.and_(no_break_yet, smt.not_(scan.run()))
+                    _require(not scan.carried.find_other_slots())
                 changed = dict.fromkeys(one.slot for one in heap.written_since(first_write, first_site))
-                _require(own.isdisjoint(changed))
+                _require(queue_slots.isdisjoint(changed))
                 heap.writes[first_write:] = [Write(slot, self.path, "") for slot in changed]
                 return True
             except Unsupported:
-                others = scans[-1].carried.find_other_slots() - written if scans else others
-            scope.variables, self.obligations[checkpoint:], heap.writes[first_write:] = dict(before), [], []
-            if not others:
+                further_slots = scans[-1].carried.find_other_slots() - written if scans else set()
+            scope.variables = dict(variables_before)
+            del self.obligations[first_obligation:]
+            del heap.writes[first_write:]
+            if not further_slots:
                 return False
-            written |= others
+            written |= further_slots
 
     def try_iteration(
         self, node: ast.For, entry: Branch, carried: Carried, start: dict[PartPath, Value]
@@ -137,9 +150,8 @@ class ScanInterpreter(MethodInterpreter):
             carried.require_separate(names, self.path)
         for name in names:
             found |= loop_variables.split_like(self.read(name), carried.values[name], (name,))
-        _require(
-            not any(find_sites(b.item) for x in found.values() if isinstance(x, SymCollection) for b in x.branches)
-        )
+        items = (b.item for x in found.values() if isinstance(x, SymCollection) for b in x.branches)
+        _require(not any(map(find_sites, items)))  # no collection may hold mutable objects
         scope.variables = before
         return found, smt.or_(*(one.test for one in flow.exits))
 
@@ -148,6 +160,15 @@ def _require(holds: bool) -> None:
     """Reject the loop as dependent on its order, unless this Python condition holds."""
     if not holds:
         raise Unsupported("an iteration of this loop reads what another one changes", ORDER_ADVICE)
+
+
+class _Switch(NamedTuple):
+    """How a loop changes the flag `symbol`: it is `initial` until an iteration in which `when` holds sets `target`."""
+
+    symbol: Symbol
+    when: Term
+    target: Term
+    initial: Term
 
 
 class _Scan:
@@ -171,18 +192,21 @@ class _Scan:
         del run.obligations[checkpoint:]
         start = {at: self._arbitrary_start(f"{self.prefix}{at}", x, trial[at]) for at, x in first.items()}
         after, breaks = run.try_iteration(node, self.entry, carried, start)
+        # A part that got no unknown value must not change.
         _require(all(after[at] == x for at, x in first.items() if start[at] is x))
         changing = [at for at, x in first.items() if start[at] is not x]
         flags = [at for at in changing if not sym.is_ordered(start[at])]
         switches = {at: self._summarise_flag(first[at], start[at], after[at]) for at in flags}
         breaks = self._in_iteration(breaks)
+        # From here on, only the entries count that the loop reaches: those with no `break` ahead of them.
         self.entry = entry = self.entry._replace(test=smt.and_(self.entry.test, smt.not_(self._holds_earlier(breaks))))
         for i, one in enumerate(run.obligations[checkpoint:], checkpoint):
             run.obligations[i] = one._replace(formula=smt.implies(entry.test, self._in_iteration(one.formula)))
         for at in changing:
             if at in switches:
-                symbol, when, target, old = switches[at]
-                final = {symbol: smt.ite(smt.exists(entry.bound, smt.and_(entry.test, when)), target, old)}
+                switch = switches[at]
+                is_switched = smt.exists(entry.bound, smt.and_(entry.test, switch.when))
+                final = {switch.symbol: smt.ite(is_switched, switch.target, switch.initial)}
                 carried.set_parts({at: sym.map_terms(start[at], partial(smt.expand, definitions=final))})
             else:
                 carried.set_parts({at: self._summarise_list(first[at], start[at], after[at], f"{self.prefix}{at}")})
@@ -195,7 +219,7 @@ class _Scan:
         if sym.is_a(first, *sym.SETS) and tried != first:
             return shapes.arbitrary_value(shapes.join(shapes.infer_shape(first), shapes.infer_shape(tried)), name)
         is_unchanged = isinstance(first, SymCollection) and tried == first
-        if not sym.is_a(first, tuple, list) or sym.is_vector(first) or (is_unchanged):
+        if not sym.is_a(first, tuple, list) or sym.is_vector(first) or is_unchanged:
             return first
         found = loop_variables.opaque_sequence(first.kind, name)
         with suppress(Unsupported):
@@ -213,19 +237,20 @@ class _Scan:
             return smt.FALSE
         return smt.exists(other.bound, smt.and_(other.test, ahead(*other.bound, *bound), other.item))
 
-    def _summarise_flag(self, first: Value, start: Value, after: Value) -> tuple[Symbol, Term, Term, Term]:
-        """Return a flag's or set's symbol, when an iteration switches it, to which value, and its initial value."""
+    def _summarise_flag(self, first: Value, start: Value, after: Value) -> _Switch:
+        """Find out whether iterations only set a flag or only clear it, and when. Also record it in `at_start`."""
         shape, symbols = shapes.infer_shape(start), sorted(symbols_in(start) - {smt.RANK})
         _require(len(symbols) == 1 and shapes.join(shape, shapes.infer_shape(after)) == shape)
         (symbol,) = symbols
         require = self.interpreter.require
         old, new = (next(shapes.to_cells(shape, x, symbol.name, require)).value for x in (first, after))
         for target in (smt.TRUE, smt.FALSE):
+            # Suppose that the flag is not yet `target`. The iteration switches it if it is `target` afterwards.
             value = smt.expand(new, {symbol: smt.not_(target)})
             when = value if target is smt.TRUE else smt.not_(value)
             if self._has_no_unknowns(when) and is_valid(smt.eq(new, smt.ite(when, target, symbol(*symbol.axes)))):
                 self.at_start[symbol] = smt.ite(self._holds_earlier(when), target, old)
-                return symbol, when, target, old
+                return _Switch(symbol, when, target, old)
         raise Unsupported("the loop switches a flag on and off", ORDER_ADVICE)
 
     def _has_no_unknowns(self, term: Term) -> bool:
@@ -238,11 +263,12 @@ class _Scan:
         return term
 
     def _summarise_list(self, first: Value, start: SymCollection, after: Value, name: str) -> Value:
-        """Return the value of a list after all iterations."""
-        (old_items,), entry, (keep_test, added) = start.branches, self.entry, loop_variables.diff_sequence(start, after)
+        """Return the value of a list after all iterations, which may remove items or append some, but not both."""
+        (old_items,), entry = start.branches, self.entry
+        keep_test, added = loop_variables.diff_sequence(start, after)
         if not added and not any(sym.branches(first)):
             return first
-        if not is_valid(smt.eq(keep_test, old_items.test)):
+        if not is_valid(smt.eq(keep_test, old_items.test)):  # an iteration removes items
             _require(not added and old_items.item is not loop_variables.OPAQUE_ITEM)
             _require(set(smt.find_applications(keep_test, old_items.test.symbols)) == {old_items.test})
             remaining = tuple(self._filter_branch(b, keep_test, old_items, name) for b in sym.branches(first))
@@ -253,25 +279,29 @@ class _Scan:
             # Later iterations have read the new items as they read the old ones.
             shape = shapes.infer_shape(old_items.item)
             _require(all(shapes.join(shape, shapes.infer_shape(b.item)) == shape for b in added))
+        # If each iteration appends at most one item, the new items have the order of the queue.
         one_shape = len({shapes.infer_shape(b.item) for b in added}) == 1
         in_order = one_shape and not any(b.bound for b in added) and is_valid(smt.not_(sym.has_several(added)))
         if in_order:
             test = smt.or_(*(b.test for b in added))
             test = smt.TRUE if is_valid(test) else test
-            added = [Branch((), test, sym.merge_cases([b[1:3] for b in added]), entry.ahead)]
+            added = [Branch((), test, sym.merge_cases([(b.test, b.item) for b in added]), entry.ahead)]
         appended = []
         for b in added:
             test, item = smt.and_(entry.test, self._in_iteration(b.test)), sym.map_terms(b.item, self._in_iteration)
             appended.append(Branch(entry.bound + b.bound, test, item, b.ahead if in_order else None))
         return SymCollection(first.kind, (*sym.branches(first), *appended), ordered=in_order and sym.is_ordered(first))
 
-    def _filter_branch(self, branch: Branch, kept: Term, own: Branch, name: str) -> Branch:
-        """Return the items of a branch that no iteration removes. `kept` says that one iteration keeps `own`'s item."""
-        entry = self.entry
+    def _filter_branch(self, branch: Branch, kept: Term, unknown: Branch, name: str) -> Branch:
+        """Return the items of a branch that no iteration removes.
+
+        `kept` says that one iteration keeps the `unknown` item of the list. The branch's item is put in its place.
+        """
+        entry, is_in_list = self.entry, unknown.test.data
         with self.interpreter.assuming(branch.test):
-            shape, position = shapes.infer_shape(own.item), own.test.data.axes
+            shape, position = shapes.infer_shape(unknown.item), is_in_list.axes
             item = list(shapes.to_cells(shape, branch.item, f"{name}.item", self.interpreter.require, position))
-        kept = self._in_iteration(smt.expand(kept, {own.test.data: smt.TRUE} | {c.symbol: c.value for c in item}))
+        kept = self._in_iteration(smt.expand(kept, {is_in_list: smt.TRUE} | {c.symbol: c.value for c in item}))
         stays = smt.forall(entry.bound, smt.implies(entry.test, kept))
         if branch.ahead and branch.ahead == entry.ahead:  # usually only the current entry is removed
             simpler = smt.substitute(smt.implies(entry.test, kept), dict(zip(entry.bound, branch.bound, strict=True)))

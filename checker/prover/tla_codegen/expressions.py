@@ -132,13 +132,23 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
 
 
 def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, shape: Entries) -> str:
-    """Do the work of `format_access` for a set, a dict or a queue: test for a key, or read a part of its entry."""
-    if shape.kind is tuple and read.data.name == f"{path}.ahead":
-        keys = (f" /\\ {x} = {next(args)}" for n in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{n}]"))
-        return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{''.join(keys)}"
+    """Do the work of `format_access` for a set, a dict or a queue: test for a key, or read a part of its entry.
+
+    `args` yields the key. If that is the whole entry, the result is a test of membership. Otherwise it searches for
+    an entry whose fields match the key.
+    """
+    if shape.kind is tuple and read.data.name == f"{path}.ahead":  # two keys: is the first at an earlier position?
+        fields = [x for position in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{position}]")]
+        have_keys = "".join(f" /\\ {field} = {next(args)}" for field in fields)
+        return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{have_keys}"
     text = f"Range({text})" if shape.kind in (tuple, sorted) else text
-    entry, tests = "entry" + "_" * path.count(".entry"), list[tuple[str, str]]()
-    keyed = Fields(tuple, (shape.item.parts[0], Fixed(None))) if shape.kind is dict else shape.item  # type: ignore[union-attr]
+    entry = "entry" + "_" * path.count(".entry")  # nested collections need different bound names
+    keyed = shape.item
+    if shape.kind is dict:  # an entry is a pair, whose second part does not belong to the key
+        assert isinstance(shape.item, Fields)
+        key_shape, _ = shape.item.parts
+        keyed = Fields(tuple, (key_shape, Fixed(None)))
+    tests: list[tuple[str, str]] = []
     if full_key := _format_key(keyed, entry, args, tests.append):
         return f"{full_key} \\in {text}"
     matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
@@ -147,6 +157,7 @@ def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, 
     inside = format_access(read, args, f"{path}.entry", entry, shapes.non_key_shape(shape))
     if read.sort == BOOL:
         return f"\\E {entry} \\in {text} : {matches} /\\ {inside}"
+    # Greatest takes the number from the matching entry. Unlike CHOOSE, it also has a value if no entry matches.
     return f"Greatest({{{inside} : {entry} \\in {{{entry} \\in {text} : {matches}}}}})"
 
 
@@ -223,6 +234,7 @@ class DefinitionWriter:
     def format_definition(self, head: str, value: Value, choices: Sequence[HeadChoice] = ()) -> str:
         """Format `head == value`. Long subterms, and the keys of queue heads, get names in a LET."""
         for number, (bound, _, branch) in enumerate(choices, 1):
+            # Head needs an item even if the queue is empty, so an arbitrary key follows those of the queue.
             any_key = SymTuple(tuple, tuple(smt.TRUE if x.sort == BOOL else smt.ONE for x in bound))
             fallback = Branch((), smt.TRUE, any_key)
             name = f"First_{number}"
@@ -254,10 +266,13 @@ class DefinitionWriter:
         if isinstance(value, Verbatim):
             return value.text
         if isinstance(value, SymTuple):
-            parts, msg = [self._format_value(item, names) for item in value.items], self.dests.removesuffix(".dests")
-            sender = "i" if msg == "msg" else f"{msg}.sender"
-            is_current = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == sender
-            return msg if value.kind is Message and is_current else format_record(value.kind, parts)
+            parts = [self._format_value(item, names) for item in value.items]
+            # The message of this step is written as its name, not field by field. In a send, that name is "msg".
+            message = self.dests.removesuffix(".dests")
+            sender = "i" if message == "msg" else f"{message}.sender"
+            if value.kind is Message and parts == [sender, f"{message}.number", self.dests]:
+                return message
+            return format_record(value.kind, parts)
         if isinstance(value, Maybe):
             test, inside = self._format_term(value.test, names), self._format_value(value.value, names)
             return lay_out(f"(IF {test}", f"THEN {inside}", 'ELSE "none")')

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import replace
-from itertools import permutations
+from itertools import permutations, product, repeat
 
 from ...smt import terms as smt
 from ...smt.evaluation import Interpretation, holds_in_all
@@ -47,7 +47,7 @@ class GhostCandidateGenerator:
             text = f"between calls, the loop in line {loop.line} has nothing to do"
             self._other_candidates.append(Conjunct(STATE, implies(IDLE(), not_(iterations)), text))
         for kind, shape in enumerate(protocol.signals):
-            name = SIGNAL if len(protocol.signals) == 1 else f"{SIGNAL} {format_shape(shape, iter(lambda: '_', ''))}"
+            name = SIGNAL if len(protocol.signals) == 1 else f"{SIGNAL} {format_shape(shape, repeat('_'))}"
             is_kind = eq(KIND(), smt.constant(kind))
             slots = find_slots(shape, SIGNAL, name, (), is_kind)
             self._slots += [(SIGNAL, replace(slot, holder=CONTROL)) for slot in slots]
@@ -73,35 +73,48 @@ class GhostCandidateGenerator:
         """Return the candidates that hold in the samples and are not `dropped`, without most redundant ones."""
         found = [x for x in self._other_candidates if x.formula not in dropped and self._holds(x.holder, x.formula)]
         found += [conjunct for holder, slot in self._slots for conjunct in self._slot_candidates(holder, slot, dropped)]
-        return list({(conjunct.holder, conjunct.formula): conjunct for conjunct in reversed(found)}.values())[::-1]
+        # A formula that occurs twice keeps its first wording and its last place.
+        distinct = {(conjunct.holder, conjunct.formula): conjunct for conjunct in reversed(found)}
+        return list(reversed(distinct.values()))
 
     def _slot_candidates(self, holder: str, slot: Slot, dropped: Container[Term | None]) -> Iterator[Conjunct]:
         """Yield the first exact value that fits the samples, for the slot or its cases, and weaker facts if needed."""
 
         def first_holding(cases: Sequence[Template], statements: Sequence[Template]) -> list[Conjunct]:
             """Return the first "in this case, this statement" that holds in all samples, as a list of at most one."""
-            for case, (term, text, _) in ((case, one) for case in cases for one in statements):
-                formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), term))
+            for case, statement in product(cases, statements):
+                formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), statement.term))
                 if formula is not smt.TRUE and formula not in dropped and self._holds(holder, formula):
-                    return [Conjunct(holder, formula, case.text + text)]
+                    return [Conjunct(holder, formula, case.text + statement.text)]
             return []
 
-        if INT in slot.symbol.takes:
-            for statements in _entry_templates(slot) if holder == STATE and _is_keyed_by_message(slot) else ():
-                yield from first_holding([Template(smt.TRUE, "")], statements)
+        if INT in slot.symbol.takes:  # a collection with numbers in its keys
+            if holder == STATE and _is_keyed_by_message(slot):
+                for statements in _entry_templates(slot):
+                    yield from first_holding([Template(smt.TRUE, "")], statements)
             return
-        whole, *parts = (x for x in templates.case_splits(slot) if holder == CONTROL or NUMBER not in x.term.free)
-        unsplit = [whole, *([Template(self.token.held, "with the token: ")] if self.token and holder == STATE else [])]
+        # Only a copy belongs to a message, so only its cases may mention one.
+        always, *index_cases = (
+            x for x in templates.case_splits(slot) if holder == CONTROL or NUMBER not in x.term.free
+        )
+        general_cases = [always]
+        if self.token and holder == STATE:
+            general_cases.append(Template(self.token.held, "with the token: "))
         slot_templates = _SlotTemplates(holder, slot, bool(self.token), self._buffers)
         equations = list(slot_templates.equalities())
-        yield from (exact := first_holding(unsplit, equations))
-        if slot.symbol.sort == INT:
-            for case in () if exact else parts:
+        exact = first_holding(general_cases, equations)
+        yield from exact
+        if slot.symbol.sort != INT:
+            return
+        if not exact:  # parts of the slot, such as the diagonal of a matrix, may each have their own equation
+            for case in index_cases:
                 yield from first_holding([case], equations)
-            is_determined = any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([whole], equations))
-            for statement in () if is_determined else slot_templates.statements():
-                cases = [*unsplit, *(case for case in parts if case.text.startswith("unless"))]
-                yield from first_holding(cases, [statement])
+        # The weaker facts are left out if one equation always holds, and it needs neither COUNT_TO nor LATEST.
+        if any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([always], equations)):
+            return
+        cases = [*general_cases, *(case for case in index_cases if case.text.startswith("unless"))]
+        for statement in slot_templates.statements():
+            yield from first_holding(cases, [statement])
 
 
 def _is_keyed_by_message(slot: Slot) -> bool:
@@ -141,7 +154,8 @@ def _delivered_set_templates(slot: Slot, number: Term, T: str) -> Iterator[Templ
 
 def _last_delivery_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     """Yield "these two numbers of a state are the sender and the number of the last delivered message"."""
-    numbers = [slot for slot in find_slots(protocol.state, STATE, STATE) if slot.symbol[1:] == ((), INT)]
+    slots = find_slots(protocol.state, STATE, STATE)
+    numbers = [slot for slot in slots if slot.symbol.sort == INT and not slot.symbol.takes]
     for first, second in permutations(numbers, 2):
         place = AMONG_ADDRESSED.position(smt.process_of(first.value), second.value, ME)
         is_none = smt.all_equal((first.value, second.value), (ZERO, ZERO))
@@ -203,14 +217,13 @@ class _SlotTemplates:
         for a, A in processes:
             yield Template(counters.known(self.owner, a), f"the count of {self.past_adjective} messages of {A}")
         for (a, A), (b, B) in self.process_pairs:
-            tops = [(counters.known(self.owner, a), f"{self.past_adjective} message%s of {A} to {B}")]
+            # Each limit is a's last message that counts, with the words before and after "message".
+            limits = [(counters.known(self.owner, a), f"{self.past_adjective} ", f"of {A} to {B}")]
             if self.has_token:
-                tops += [
-                    (counters.sent(a), f"message%s of {A} to {B} {when}") for when, counters in self.snapshots.items()
-                ]
-            for last_number, words in tops:
-                yield Template(COUNT_TO(a, last_number, b), f"the count of {words % 's'}")
-                yield Template(LATEST(a, last_number, b), f"the number of the latest {words % ''}")
+                limits += [(then.sent(a), "", f"of {A} to {B} {time}") for time, then in self.snapshots.items()]
+            for last_number, adjective, which in limits:
+                yield Template(COUNT_TO(a, last_number, b), f"the count of {adjective}messages {which}")
+                yield Template(LATEST(a, last_number, b), f"the number of the latest {adjective}message {which}")
 
     def equalities(self) -> Iterator[Template]:
         """Yield the templates that give the slot one exact value."""
@@ -232,11 +245,12 @@ class _SlotTemplates:
         yield from (Template(le(x, y), f"{name} is at most {text}") for y, text, _ in self._monotone_counters(at, when))
         for (a, A), (b, B) in self.process_pairs:
             if a in axes and b is not self.owner and axes.keys() <= {a, b}:
-                holds = le(t, PACKET_PAST(a, b, x, k))
-                some = or_(exists([a], holds), smt.substitute(holds, {a: self.owner}))
+                in_past = le(t, PACKET_PAST(a, b, x, k))
+                is_covered = or_(exists([a], in_past), smt.substitute(in_past, {a: self.owner}))
                 pending = and_(DEST(k, t, b), le(t, at.known(self.owner, k)), smt.lt(at.known(b, k), t))
                 text = f"each {self.past_adjective} message to {B} is delivered, or for some {A} it is in the past of "
-                yield Template(forall([k, t], implies(pending, some)), f"{text}packet number {name} from {A} to {B}")
+                text += f"packet number {name} from {A} to {B}"
+                yield Template(forall([k, t], implies(pending, is_covered)), text)
         if self.holder == STATE:
             yield from self._delivery_templates(x, name, axes)
 
@@ -258,11 +272,13 @@ class _SlotTemplates:
             in_past = and_(DEST(k, t, ME), le(u, x), le(t, PACKET_PAST(a, ME, u, k)))
             text = f"it has delivered the messages to it in the pasts of {text}"
             yield Template(forall([k, t, u], implies(in_past, _delivered(k, t))), text)
-        if self.has_token:
-            covered = forall([k, t], implies(and_(DEST(k, t, ME), le(AMONG_ALL.position(k, t), x)), _delivered(k, t)))
-            yield Template(covered, f"it has delivered the messages to it among the first {name} of all")
-            yield from self._own_message_templates(smt.substitute(x, dict.fromkeys(axes, ME)))
-        for a, of in ((k, ""), *((a, f" from {A}") for a, A in axes.items())) if self.has_token else ():
+        if not self.has_token:
+            return
+        covered = forall([k, t], implies(and_(DEST(k, t, ME), le(AMONG_ALL.position(k, t), x)), _delivered(k, t)))
+        yield Template(covered, f"it has delivered the messages to it among the first {name} of all")
+        yield from self._own_message_templates(smt.substitute(x, dict.fromkeys(axes, ME)))
+        senders = [(k, ""), *((a, f" from {A}") for a, A in axes.items())]  # any sender, or an index of the slot
+        for a, of in senders:
             for place, words in (
                 (t, "number"), (AMONG_ALL.position(a, t), "place among all messages"),
                 (AMONG_ADDRESSED.position(a, t, ME), "place among the messages to it"),

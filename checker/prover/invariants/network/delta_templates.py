@@ -62,32 +62,44 @@ def extend_problem(
 def find_candidates(
     model: DecodingModel, protocol: SymbolicProtocol, interpretations: Sequence[Interpretation]
 ) -> tuple[list[Conjunct], list[str]]:
-    """Return the candidates that hold in the sampled states, and the paths of fields that need no others."""
+    """Return the candidates that hold in the sampled states, and the paths of fields that need no others.
+
+    A sender finds the differences in one of two ways. It may keep what it last sent to each destination: then that
+    field equals the rebuilt values, and this one equation is enough. Otherwise `_generate_candidates` guesses.
+    """
     own, rebuilt = protocol.state.parts
     decoded_field, _ = own.with_paths(OWN)[model.index]
     skipped = [REBUILT, decoded_field]
     for path, shape in own.with_paths(OWN):
         if shape == rebuilt:
             name = path.removeprefix(f"{OWN}.")
-            text = f"{f'state[{name}]' if name.isdigit() else name}[d] is rebuilt_by[d]"
-            equality = Conjunct(STATE, sym.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT)), text)
-            if holds_in_all(equality.formula, interpretations):
-                read = {s.name for one in protocol.handler("receive").obligations for s in one.formula.symbols}
-                needs_differences = any(name.startswith(SENT) for name in read)  # to show that `receive` cannot fail
-                return [equality], [*skipped, path] if needs_differences else [*skipped, path, SENT]
+            printed_name = f"state[{name}]" if name.isdigit() else name
+            formula = sym.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT))
+            if holds_in_all(formula, interpretations):
+                skipped += [path] if _receive_needs_differences(protocol) else [path, SENT]
+                return [Conjunct(STATE, formula, f"{printed_name}[d] is rebuilt_by[d]")], skipped
     return [c for c in _generate_candidates(protocol) if holds_in_all(c.formula, interpretations)], skipped
+
+
+def _receive_needs_differences(protocol: SymbolicProtocol) -> bool:
+    """Return whether the proof that `receive` cannot fail reads the transmitted differences."""
+    obligations = protocol.handler("receive").obligations
+    return any(symbol.name.startswith(SENT) for one in obligations for symbol in one.formula.symbols)
 
 
 def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     """Yield "the receiver has this value unless the next copy would carry it", and bounds between own numbers."""
     numbers = [x for x in find_slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is smt.TRUE]
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
-    for slot, copy in product(own, (x for x in numbers if x not in own)):
+    for slot, rebuilt in product(own, (x for x in numbers if x not in own)):
+        if rebuilt.symbol.takes[1:] != slot.symbol.takes:  # it has the slot's indices, after that of the receiver
+            continue
         axes = slot.symbol.axes
-        for sent in _would_transmit(protocol, axes) if copy.symbol.takes[1:] == slot.symbol.takes else ():
-            formula = smt.forall([TO, *axes], smt.or_(smt.eq(TO, ME), sent, smt.eq(slot.value, copy.symbol(TO, *axes))))
-            rebuilt = copy.describe(["e", *slot.letters])
-            text = f"{rebuilt} is {slot.text}, unless the next copy to e would carry that item"
+        for is_carried in _would_transmit(protocol, axes):
+            is_current = smt.eq(slot.value, rebuilt.symbol(TO, *axes))
+            formula = smt.forall([TO, *axes], smt.or_(smt.eq(TO, ME), is_carried, is_current))
+            rebuilt_text = rebuilt.describe(["e", *slot.letters])
+            text = f"{rebuilt_text} is {slot.text}, unless the next copy to e would carry that item"
             yield Conjunct(STATE, formula, text)
     for slot, upper_bound in permutations(own, 2):  # the times of the last sends and changes lie in the past
         if upper_bound.symbol.takes in ((), (PROCESS,)):
@@ -98,12 +110,14 @@ def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
 
 def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Iterator[Term]:
     """Yield formulas "a message sent now to TO alone would carry an entry that begins with these processes"."""
-    for one in (x for move in protocol.handler("send").moves for x in move.transmissions):
-        for cell in one.cells:
-            is_sent = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL
-            if is_sent and cell.symbol.axes[: len(axes)] == axes and one.to.op == "var":
-                carries = smt.exists(cell.symbol.axes[len(axes) :], cell.value)
-                carries = smt.substitute(carries, {one.to: TO, NUMBER: smt.plus(STATE_PAST.known(ME), 1)})
-                if carries.free.keys() <= {ME, TO, *axes}:
-                    *_, destination = DEST.axes
-                    yield smt.expand(carries, {DEST: smt.eq(destination, TO)})
+    *_, destination = DEST.axes
+    only_to_receiver = {DEST: smt.eq(destination, TO)}
+    next_number = smt.plus(STATE_PAST.known(ME), 1)
+    for copy in (x for move in protocol.handler("send").moves for x in move.transmissions):
+        for cell in copy.cells:
+            is_membership = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL  # "it has this entry"
+            if is_membership and cell.symbol.axes[: len(axes)] == axes and copy.to.op == "var":
+                rest_of_entry = cell.symbol.axes[len(axes) :]
+                carries = smt.substitute(smt.exists(rest_of_entry, cell.value), {copy.to: TO, NUMBER: next_number})
+                if carries.free.keys() <= {ME, TO, *axes}:  # a conjunct about the state binds no other variable
+                    yield smt.expand(carries, only_to_receiver)

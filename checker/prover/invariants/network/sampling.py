@@ -77,12 +77,20 @@ def bind_queue_heads(handler: Handler, sample: Interpretation) -> None:
 def allows_packet_order(
     handler: Handler, interpret_call: Callable[[], Interpretation], packets: Sequence[Packet | Signal]
 ) -> bool:
-    """Return whether some enabled move agrees with the order of these copies on each channel."""
+    """Return whether some enabled move agrees with the order of these copies on each channel.
+
+    A move disagrees if its formulas say, of two copies to one destination, that the later one leaves first.
+    """
     copies = (one for one in packets if isinstance(one, Packet))
-    inversions = [(*b.message[:2], *a.message[:2], a.to) for a, b in combinations(copies, 2) if a.to == b.to]
+    inversions = [  # as arguments of OLDER
+        (later.message.sender, later.message.number, earlier.message.sender, earlier.message.number, earlier.to)
+        for earlier, later in combinations(copies, 2)
+        if earlier.to == later.to
+    ]
     if not inversions:
         return True
-    bind_queue_heads(handler, sample := interpret_call())
+    sample = interpret_call()
+    bind_queue_heads(handler, sample)
     return any(
         not any(sample.evaluate(transmits_in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in inversions)
         for move in handler.moves
@@ -135,8 +143,13 @@ class _OvertakingRun(Run):
     """A run in which FIFO channels order only copies, not signals. A proof assumes no more than that."""
 
     def _blocking_packet(self, transit: Transit) -> Transit | None:
-        copies = [one for one in self.on_channel(*transit.packet[:2]) if one.sent and one.number < transit.number]
-        return next((x for x in copies if transit.sent and (self.bounds.channel != "fifo" or self.offers(x))), None)
+        if not transit.sent:  # a signal
+            return None
+        channel = self.on_channel(transit.packet.sender, transit.packet.to)
+        older_copies = [one for one in channel if one.sent and one.number < transit.number]
+        if self.bounds.channel == "fifo":  # there a copy that has to wait blocks no other
+            return next(filter(self.offers, older_copies), None)
+        return older_copies[0] if older_copies else None
 
 
 class Observer:
@@ -169,38 +182,49 @@ class Observer:
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the network theory does not describe it."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        p, history, additions = event.process, self.history, defaultdict[smt.Symbol, Any](dict)
-        known, taken = count_by_sender(self.run.pasts[p]), self.run.take(event)
+        p, additions = event.process, defaultdict[smt.Symbol, Any](dict)
+        known_before = count_by_sender(self.run.pasts[p])
+        taken = self.run.take(event)
         handler = self.find_handler(event, taken.taken)
         if handler.name == "send":
             assert taken.message
             _, t, dests = taken.message
             for d in self.run.processes:
-                additions[DEST][p, t, d], additions[CLOCK][p, t, d] = d in dests, known.get((d,), 0)
-                count = history.get(COUNT_TO, {}).get((p, t - 1, d), 0)
+                additions[DEST][p, t, d] = d in dests
+                additions[CLOCK][p, t, d] = known_before.get((d,), 0)
+                count = self.history.get(COUNT_TO, {}).get((p, t - 1, d), 0)
                 additions[COUNT_TO][p, t, d] = count + 1 if d in dests else count
         elif taken.message:
-            additions[axioms.ARRIVED][*taken.message[:2], p] = True
-        _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
-        for message in taken.delivered:
-            _require(taken.message in (None, message), DELIVERS_OWN_PACKET, handler.location)
-            has_arrived = bool(taken.message) or (*message[:2], p) in history.get(axioms.ARRIVED, ())
-            _require(has_arrived, DELIVERS_ARRIVED, handler.location)
+            additions[axioms.ARRIVED][taken.message.sender, taken.message.number, p] = True
+        self._check_deliveries(p, taken, handler)
         for packet in (one.packet for one in taken.transmitted if isinstance(one.packet, Packet)):
-            at = (*packet.message[:2], packet.to)
             is_own = packet.message.sender == p
             is_relayed = self.protocol.relays and (is_own or packet.message == taken.message)
             _require(is_relayed or (is_own and packet.to in packet.message.dests), OWN_COPIES, handler.location)
-            is_new = at not in history.get(axioms.TRANSMITTED, ()) and at not in additions[axioms.TRANSMITTED]
-            _require(is_new, TRANSMITTED_ONCE, handler.location)
-            additions[axioms.TRANSMITTED][at], additions[axioms.TRANSMITTER][at] = True, p
-            if self.run.bounds.channel.startswith("fifo"):
-                earlier = [*history.get(axioms.TRANSMITTED, {}), *additions[axioms.TRANSMITTED]][:-1]
-                additions[axioms.OLDER] |= {(k, t, *at): True for k, t, d in earlier if d == packet.to}
-            arguments = tuple(zip(at, axioms.COPY_SORTS, strict=True))
-            tabulate(self.protocol.control, packet.control, f"all {CONTROL}", additions, arguments)
-        self.history = history | {symbol: history.get(symbol, {}) | table for symbol, table in additions.items()}
+            self._record_copy(p, packet, handler, additions)
+        # Forks share the tables, so these are replaced and not changed.
+        self.history = self.history | {symbol: self.history.get(symbol, {}) | new for symbol, new in additions.items()}
         return taken
+
+    def _check_deliveries(self, p: int, taken: StepTaken, handler: Handler) -> None:
+        """Require that a step delivers at most one message: the one it handles, or else one that arrived earlier."""
+        _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
+        for message in taken.delivered:
+            _require(taken.message in (None, message), DELIVERS_OWN_PACKET, handler.location)
+            arrived_earlier = (message.sender, message.number, p) in self.history.get(axioms.ARRIVED, ())
+            _require(bool(taken.message) or arrived_earlier, DELIVERS_ARRIVED, handler.location)
+
+    def _record_copy(self, p: int, packet: Packet, handler: Handler, additions: Tables) -> None:
+        """Note in `additions` that p transmits this copy, after which others, and with what control information."""
+        key = packet.message.sender, packet.message.number, packet.to
+        before, in_this_step = self.history.get(axioms.TRANSMITTED, {}), additions[axioms.TRANSMITTED]
+        _require(key not in before and key not in in_this_step, TRANSMITTED_ONCE, handler.location)
+        earlier = [*before, *in_this_step]
+        additions[axioms.TRANSMITTED][key], additions[axioms.TRANSMITTER][key] = True, p
+        if self.run.bounds.channel.startswith("fifo"):
+            additions[axioms.OLDER] |= {(k, t, *key): True for k, t, d in earlier if d == packet.to}
+        arguments = tuple(zip(key, axioms.COPY_SORTS, strict=True))
+        tabulate(self.protocol.control, packet.control, f"all {CONTROL}", additions, arguments)
 
     def find_handler(self, event: Event | None, transit: Transit | None) -> Handler:
         """Return the handler that receives this packet, or else that of a send or an internal step."""
@@ -223,8 +247,11 @@ class Observer:
             if (kind := self.find_handler(None, transit).kind) is not None:
                 numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)
                 one, several = (tables.setdefault(symbol, {}) for symbol in axioms.signal_symbols(self.protocol, kind))
-                key = (*transit.packet[:2], *(x for x, _ in numbers))
-                (several if key in one else one)[key] = True
+                key = (transit.packet.sender, transit.packet.to, *(x for x, _ in numbers))
+                if key in one:
+                    several[key] = True
+                else:
+                    one[key] = True
         return tables
 
     def interpret_call(self, p: int, arg: Transit | Message | None, results: Any = ()) -> Interpretation:
