@@ -4,6 +4,9 @@ Unlike a canonical form (`identity`), a key means the same in another process, s
 its workers find without building them. A key is a *tree* in the format of `marshal`, which sorts sets. A value made of
 ints, strings, Booleans, None, tuples and frozensets is its own tree. Any other becomes `(tag, *trees of its parts)`,
 where the tag is a complex number that gives an index in `KeyCodec.table`.
+
+For example, `(1, "a")` is its own tree, and the named tuple `Entry(1, "a")` becomes `(tag of Entry, 1, "a")`. Tags are
+complex numbers because `marshal` writes those, and no value that is its own tree contains one.
 """
 
 from __future__ import annotations
@@ -79,6 +82,7 @@ class KeyCodec:
         type. A guess counts if its bytes show it to be right, or if the slow way has once given the same key. After a
         wrong guess, the type gets the next shortcut, and finally none.
         """
+        # A search calls this for every state, so the guess and its quick tests are not split into further calls.
         kind, guess = type(value), None
         if shortcut := self._shortcuts.get(kind):
             tags = self._tuple_tags
@@ -88,29 +92,36 @@ class KeyCodec:
                 tree = (tags[kind], *value) if kind in tags else value
             try:
                 guess = marshal.dumps(tree, MARSHAL_VERSION)
-            except ValueError:
+            except ValueError:  # a part is of a class that `marshal` does not know, so the guess is wrong
                 pass
             else:
                 # `marshal` also takes lists, whose aliases it forgets, and writes any buffer as bytes. No key has them.
                 parts = guess[_TAGGED_HEAD:] if kind in tags else guess
-                if not parts.translate(None, _HARMLESS_BYTES) or guess in self._keys:
+                suspect_bytes = parts.translate(None, _HARMLESS_BYTES)  # deletes the harmless ones
+                if not suspect_bytes or guess in self._keys:
                     return guess
+                # A suspect byte may be just a part of a number or a text. The types of the parts decide that.
                 if shortcut == _FLAT and _is_own_tree(tree[1:] if kind in tags else (tree,)):
                     return self._remember(guess)
-        form = freeze(value)
-        if (key := self._keys_by_form.get(form)) is None:
-            key = marshal.dumps(self._build_tree(form), MARSHAL_VERSION)
-            if key != guess:
-                if len(self._keys_by_form) >= self._max_cached:
-                    self._keys_by_form.clear()
-                self._keys_by_form[form] = key
+        key = self._encode_form(freeze(value), guess)
         if key == guess:
             self._remember(key)
         elif shortcut:
             self._shortcuts[kind] = _NESTED if shortcut == _FLAT and kind in self._tuple_tags else _NO_SHORTCUT
         return key
 
+    def _encode_form(self, form: Hashable, guess: bytes | None) -> bytes:
+        """Return the key of a canonical form, the slow way. Cache it, unless the `guess` finds it anyway."""
+        if (key := self._keys_by_form.get(form)) is None:
+            key = marshal.dumps(self._build_tree(form), MARSHAL_VERSION)
+            if key != guess:
+                if len(self._keys_by_form) >= self._max_cached:
+                    self._keys_by_form.clear()
+                self._keys_by_form[form] = key
+        return key
+
     def _remember(self, key: bytes) -> bytes:
+        """Record that a guess was right, and return it."""
         if len(self._keys) >= 8 * self._max_cached:  # a key is much smaller than the entries of the other caches
             self._keys.clear()
         self._keys.add(key)
@@ -134,7 +145,7 @@ class KeyCodec:
             return (self._tags[_TUPLE], *items) if any(map(_is_tagged, items)) else tuple(items)
         if shape is _BOOL:
             return bool(form[1])
-        if shape is _REFERENCE or shape is _OPAQUE or shape is _MULTISET:
+        if shape is _REFERENCE or shape is _OPAQUE or shape is _MULTISET:  # the table holds the whole form
             return (self._tag(form),)
         return self._tag(shape), *self._build_trees(form[1:])
 
@@ -225,6 +236,10 @@ def _is_tagged(tree: Any) -> bool:
 
 
 def _is_own_tree(level: Sequence[Any]) -> bool:
+    """Return whether these values, and all inside them, have simple types.
+
+    It descends one level of nesting at a time: `get_referents` lists the items of many tuples and sets in one call.
+    """
     while _all_simple(map(type, level)):
         if not (level := get_referents(*level)):
             return True

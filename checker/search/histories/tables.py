@@ -4,6 +4,13 @@ A *frontier* is a process (the owner) with the newest send that it knows of each
 two local states can coexist. A local state that knows as many sends as the bound allows can receive only messages that
 it knows of, so its frontier is not indexed.
 
+The index grows in *rounds*. *Light* pasts replace similar send events by one *representative*. A packet is *late* if
+the representative of its event is from an earlier round, so that local states that are already indexed may know of it.
+`index` fills the tables, and `pairing` reads them to find which local state can receive which packet.
+
+Each field is a column, with one row for each entry; "(n)" marks one with a value for each process. `size[0]` is the
+number of entries, and `hash` and `table` are a hash index of them.
+
 Lists are linked: each item points to the next (`rest`). 0 ends a list, so lists store a local state as its number + 1.
 """
 
@@ -76,16 +83,16 @@ class LocalEntries(NamedTuple):
 
 
 class PacketEntries(NamedTuple):
-    """Each packet's successor in three lists: same frontier and destination, same event, and late packets."""
+    """Each packet's successor in three linked lists."""
 
-    rest_sent: Int32s
-    rest_event: Int32s
-    rest_late: Int32s
+    rest_sent: Int32s  # in `Frontiers.sent`: the same frontier of the sender, and the same destination
+    rest_event: Int32s  # in `EventEntries.packets`: the same send event
+    rest_late: Int32s  # in `EventEntries.late`: the same representative and destination
     size: Int64s
 
 
 class EventEntries(NamedTuple):
-    """The index entry of each send event. Abstracted pasts let one *representative* stand for similar events."""
+    """The index entry of each send event."""
 
     previous: Int32s  # the sender's previous send
     packets: Int32s  # list of its packets
@@ -93,7 +100,7 @@ class EventEntries(NamedTuple):
     rest_alike: Int32s  # the next event in that list
     told: Int32s  # of a representative: list of the frontiers that know it
     length: Int32s  # length of that list
-    late: Int32s  # (n): of a representative: its packets to each process that were indexed in later rounds
+    late: Int32s  # (n): of a representative: list of its late packets to each process
     size: Int64s
 
 
@@ -110,7 +117,7 @@ def new_pair_buffer(capacity: int) -> PairBuffer:
 
 
 class HasBuffer(Protocol):
-    """A closure, which lets `iter_pair_batches` replace its buffer by a larger one."""
+    """The search that owns the buffer (see `closure`). `iter_pair_batches` may replace it by a larger one."""
 
     buffer: PairBuffer
 
@@ -149,11 +156,19 @@ def new_index(processes: int) -> Index:
     def size(start: int) -> Array:
         return np.array([start], np.int64)
 
-    n, hashes, table = processes, np.zeros(capacity, np.uint64), new_hash_index(capacity)
+    n = processes
+    frontiers = Frontiers(
+        owner=ints(), newest=ints(n), total=ints(), locals=ints(), sent=ints(n), coexisting=ints(), length=ints(),
+        hash=np.zeros(capacity, np.uint64), table=new_hash_index(capacity), size=size(1),
+    )  # fmt: skip
+    events = EventEntries(
+        previous=ints(), packets=ints(), alike=ints(), rest_alike=ints(), told=ints(), length=ints(), late=ints(n),
+        size=size(0),
+    )  # fmt: skip
     return Index(
-        Frontiers(ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), hashes, table, size(1)),
-        Cells(ints(), ints(), size(1)),
-        LocalEntries(ints(), ints(), ints(), ints(), size(0)),
-        PacketEntries(ints(), ints(), ints(), size(0)),
-        EventEntries(ints(), ints(), ints(), ints(), ints(), ints(), ints(n), size(0)),
+        frontiers,
+        Cells(item=ints(), rest=ints(), size=size(1)),
+        LocalEntries(frontier=ints(), origin=ints(), received=ints(), rest=ints(), size=size(0)),
+        PacketEntries(rest_sent=ints(), rest_event=ints(), rest_late=ints(), size=size(0)),
+        events,
     )

@@ -60,6 +60,11 @@ Fingerprint = tuple[int, int]  # a state's 128-bit hash: (high, low)
 Task = Callable[[Any], Callable[[Iterator[pa.RecordBatch]], Iterator[pa.RecordBatch]]]
 
 
+def _has_steps(batch: JournalBatch) -> bool:
+    """Return whether a batch lists local steps to compute, and not only what was reached."""
+    return any(len(batch[name]) for name in STEP_KINDS)
+
+
 class SparkSearch(Search):
     """Explores one level at a time, and commits each to the folder before it starts the next.
 
@@ -111,7 +116,7 @@ class SparkSearch(Search):
             for batch in read_journal(self.folder, record.level - 1, self.space.processes):
                 where = str(self.folder.level_path("asked", record.level - 1))
                 check_batch(batch, self.space, where)
-                if any(len(batch[name]) for name in STEP_KINDS) and not self._compute_steps(batch):
+                if _has_steps(batch) and not self._compute_steps(batch):
                     return
                 check_reached(batch, self.space, where)
                 self._mark_reached(batch["local"], batch["packet"])
@@ -191,7 +196,10 @@ class SparkSearch(Search):
         self.folder.commit(LevelRecord(0, 1, 0, {}, self.fingerprints.digest(), round(self.watch.seconds, 3), 1))
 
     def _expand_level(self) -> bool:
-        """Compute and commit the next level. Return False if the search was stopped first."""
+        """Compute and commit the next level. Return False if the search was stopped first.
+
+        The successors are written again and again, until one pass lacks no local step and needs no longer vectors.
+        """
         number = len(self.sizes) - 1
         new_entries = Journal()
         survey, written = self.run_task(number, worker.make_survey_task), None
@@ -199,17 +207,17 @@ class SparkSearch(Search):
             states_read = int(select_survey_rows(survey, worker.STATES_READ)["first"].sum())
             check_read(self.folder, number, self.sizes[number], states_read)
             batch = worker.merge_surveys(survey, self.space.processes)
-            widths = select_survey_rows(survey, worker.LENGTH)["first"]
-            if len(widths):
-                self.widen(int(widths.max()))
-            if any(len(batch[name]) for name in STEP_KINDS):
+            needed_lengths = select_survey_rows(survey, worker.LENGTH)["first"]  # of states that did not fit
+            if len(needed_lengths):
+                self.widen(int(needed_lengths.max()))
+            if _has_steps(batch):
                 batch = {name: batch[name] for name in STEP_KINDS}
                 if not self._compute_steps(batch):
                     return False
                 self.fingerprints.update()
                 new_entries.batches.append(batch)
                 self._unsent.append(batch)
-            elif written is not None and not len(widths):
+            elif written is not None and not len(needed_lengths):  # the last pass was complete
                 new_entries.batches.append(batch)
                 self._mark_reached(batch["local"], batch["packet"])
                 self._unsent.append(batch)
@@ -230,6 +238,7 @@ class SparkSearch(Search):
 
     def _write_successors(self, number: int) -> tuple[pa.Table | None, WriteCounts | None]:
         """Write the next level. Return the survey of this level and the counts written; both None if stopped."""
+        # A successor may repeat a state of an earlier level, unless all runs to a state are equally long (`graded`).
         earlier = [] if self.space.graded else list(range(number + 1))
         target, name = self.folder.make_staging_dir("states").absolute(), uuid.uuid4().hex[:8]
         reports: list[Any] | None
@@ -292,15 +301,16 @@ class SparkSearch(Search):
         self.space.packets.reached[packet] = 1
 
     def _broadcast_update(self, batches: list[dict[str, Array]]) -> None:
-        """Broadcast the new local objects to the workers."""
+        """Send the workers the local steps of these batches, and what was reached. See `journal.ENTRY_KINDS`."""
         unsent = Journal()
         unsent.batches = batches
-        others = np.concatenate([unsent.concatenate("locals", 0), unsent.concatenate("others", 0)])
-        reached = unsent.concatenate("local", 0), unsent.concatenate("packet", 0)
-        if not self._broadcasts:
-            reached = np.concatenate([self.initial[: self.space.processes], reached[0]]), reached[1]
+        receipts = unsent.concatenate("pairs", width=2)
+        expanded_locals = np.concatenate([unsent.concatenate(kind, width=0) for kind in ("locals", "others")])
+        reached_locals, reached_packets = unsent.concatenate("local", width=0), unsent.concatenate("packet", width=0)
+        if not self._broadcasts:  # no step leads to the initial local states, so the journal lacks them
+            reached_locals = np.concatenate([self.initial[: self.space.processes], reached_locals])
         self._unsent = []
-        update = self.updates.next_update(unsent.concatenate("pairs", 2), others, reached)
+        update = self.updates.next_update(receipts, expanded_locals, (reached_locals, reached_packets))
         self._broadcasts.append(self.jobs.broadcast(update))
 
     def _commit(self, number: int, survey: pa.Table, written: WriteCounts, new_entries: Journal) -> None:
