@@ -150,20 +150,46 @@ class PropertyReader:
             for atom, is_negated in atoms
             if self._level(atom) == Level.TEMPORAL
         )
-        # TLC itself refuses a property that a constant condition makes true, so only conditions on the state count.
-        if any(self._level(atom) < Level.TEMPORAL and not self._is_constant(atom) for atom, _ in atoms):
+        if any(self._is_condition(atom) for atom, _ in atoms):
             return Part(Role.CONDITIONAL, node, cuts)
         return Part(Role.LIVENESS, node)
 
-    def _iter_atoms(self, term: _Term, is_negated: bool) -> Iterator[tuple[_Term, bool]]:
+    def _is_condition(self, atom: _Term) -> bool:
+        # TLC itself refuses a property that a constant condition makes true, so only conditions on the state count.
+        return self._level(atom) < Level.TEMPORAL and not self._is_constant(atom)
+
+    def _unfold(self, term: _Term) -> _Term | None:
+        """Return what a name, a parameter, a LET or a label stands for; None for any other term."""
+        if term.node.tag in ("LetInNode", "LabelNode"):
+            return _Term(body_of(term.node), term.bindings)
+        operator = self.tree.operator_of(term.node)
+        operands = [_Term(operand, term.bindings) for operand in operands_of(term.node)]
+        if operator is not None and operator in term.bindings and not operands:
+            return term.bindings[operator]
+        if operator is None or operator.tag != DEFINITION:
+            return None
+        definition = self._overrides.get(operator, operator)
+        parameters = self.tree.follow_all(definition, "params/*/FormalParamNodeRef")
+        return _Term(body_of(definition), {**term.bindings, **dict(zip(parameters, operands, strict=False))})
+
+    def _iter_atoms(
+        self, term: _Term, is_negated: bool, entered: tuple[Node, ...] = ()
+    ) -> Iterator[tuple[_Term, bool]]:
         """Yield the formulas that `CONNECTIVES` join to a temporal one, each with whether it stands negated."""
         builtin = self.tree.builtin_of(term.node)
-        if builtin not in CONNECTIVES or self._level(term) < Level.TEMPORAL:
+        if self._level(term) < Level.TEMPORAL:
             yield term, is_negated
+            return
+        if builtin not in CONNECTIVES:
+            body = None if term.node in entered else self._unfold(term)
+            inner = list(self._iter_atoms(body, is_negated, (*entered, term.node))) if body else []
+            # A definition without a condition stays whole: the specification may use it too, so it must not be cut.
+            yield from inner if any(self._is_condition(atom) for atom, _ in inner) else [(term, is_negated)]
             return
         for index, operand in enumerate(operands_of(term.node)):
             negates = builtin == NEGATION or (builtin == "=>" and index == 0)
-            yield from self._iter_atoms(_Term(operand, term.bindings), not is_negated if negates else is_negated)
+            is_operand_negated = not is_negated if negates else is_negated
+            yield from self._iter_atoms(_Term(operand, term.bindings), is_operand_negated, entered)
 
     def _is_constant(self, term: _Term) -> bool:
         """Return whether a term reads no variable. Unlike its level, this also tells for `[]TRUE`."""

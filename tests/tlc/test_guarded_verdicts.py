@@ -107,6 +107,7 @@ VACUOUS = {
     "true alternative": (r"P == x = 0 \/ <>(x = 7)", CHECK_P, "makes the rest irrelevant"),
     "negated condition": (r"P == ~(x = 1 /\ Often)", CHECK_P, "makes the rest irrelevant"),
     "quantified condition": (r"P == \E n \in {1} : x = n => <>(x = 7)", CHECK_P, "makes the rest irrelevant"),
+    "named condition": ("If(n) == x = n => <>(x = 7)\nP == If(1) \\/ <>(x = 9)", CHECK_P, "makes the rest irrelevant"),
     "constant property": ("P == 1 < 2", CHECK_P, "P depends on no variable"),
     "constant invariant": ("I == TRUE", "SPECIFICATION Spec INVARIANT I", "I depends on no variable"),
     "no formula": ("", "SPECIFICATION Spec CHECK_DEADLOCK FALSE", "there is no invariant, property or assertion"),
