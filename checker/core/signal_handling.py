@@ -63,7 +63,8 @@ def infer_signal_handling(function: Callable[..., Any]) -> SignalHandling:
 def _collect_code_and_values(function: Callable[..., Any]) -> tuple[list[CodeType], list[Any]]:
     """Return the code of a function and of the functions that it names, and the outer values that this code names.
 
-    Classes are not entered: a property may read a constant of its model, whose methods build signals.
+    Of a class, only the methods that the code names count: a property may read a constant of its model, whose other
+    methods build signals.
     """
     functions, codes, values = [function], [], []
     for each in functions:  # the list grows
@@ -72,7 +73,10 @@ def _collect_code_and_values(function: Callable[..., Any]) -> tuple[list[CodeTyp
         for cell in each.__closure__ or ():
             with suppress(ValueError):  # the variable has no value yet
                 named.append(cell.cell_contents)
-        for value in filter(inspect.isfunction, named):
+        classes = list(filter(inspect.isclass, named))
+        members = [inspect.getattr_static(cls, name, None) for cls in classes for code in own for name in code.co_names]
+        unwrapped = [one.__func__ if isinstance(one, staticmethod | classmethod) else one for one in members]
+        for value in filter(inspect.isfunction, named + unwrapped):
             if value.__module__ == function.__module__ and value not in functions:
                 functions.append(value)
         codes += own

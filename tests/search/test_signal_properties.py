@@ -106,6 +106,14 @@ def asks_a_helper(packet: Any) -> bool:
     return not is_signal(packet) and packet.message.number == 1
 
 
+class Wire:
+    is_announcement = staticmethod(is_signal)
+
+
+def asks_a_method(packet: Any) -> bool:
+    return not Wire.is_announcement(packet) and packet.message.number == 1
+
+
 def uses_another_name(packet: Any) -> bool:
     return not isinstance(packet, Announcement) and packet.message.number == 1
 
@@ -123,6 +131,7 @@ def asserts_the_type(packet: Any) -> bool:
     ("function", "verdict", "skipped"),
     [
         (asks_a_helper, "violated", 0),
+        (asks_a_method, "violated", 0),
         (uses_another_name, "violated", 0),
         (uses_getattr_on_control, "holds", 2),
         (asserts_the_type, "holds", 2),
