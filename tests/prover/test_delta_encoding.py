@@ -9,8 +9,13 @@ to rebuild that value. The subclasses here have bugs that appear only at message
 import pytest
 
 from precede import prove
+from precede.checker.prover.invariants.network.delta_templates import SENT, _would_transmit
+from precede.checker.prover.smt import terms as smt
+from precede.checker.prover.symexec.algorithm import ME, TO
 from precede.checker.prover.symexec.delta_encoding import add_decoded_values
-from precede.checker.prover.symexec.protocol import translate_protocol
+from precede.checker.prover.symexec.protocol import Handler, Move, SymbolicProtocol, Transmission, translate_protocol
+from precede.checker.prover.symexec.shapes import Cell
+from precede.checker.prover.symexec.values import Branch
 from tests.common.fixtures.provable_groups import GroupsAll
 from tests.common.fixtures.provable_habits import ChangedOnly, Rebuilt
 
@@ -47,6 +52,16 @@ def test_the_decoded_value_must_depend_only_on_earlier_packets_of_its_channel(mo
     """`is_extended` says whether the prover may add the rebuilt matrix to each packet."""
     found = add_decoded_values(model(), translate_protocol(model(), "multicast"), "multicast", channel)
     assert (found is not None) == is_extended
+
+
+def test_an_entry_that_depends_on_a_choice_of_the_step_gives_no_template():
+    """A conjunct about the state could not bind the variable of that choice."""
+    to, choice = smt.fresh(smt.PROCESS), smt.fresh(smt.PROCESS)
+    has_entry, is_changed = (smt.Symbol(name, (smt.PROCESS,), smt.BOOL) for name in (SENT, "state.changed"))
+    cells = [Cell(has_entry, is_changed(process), smt.TRUE) for process in (choice, to, choice, ME)]
+    copies = Transmission(Branch((to,), smt.TRUE, None), to, cells)
+    send = Handler("send", None, ("model.py", 1), moves=[Move((choice,), smt.TRUE, None, transmissions=[copies])])
+    assert list(_would_transmit(SymbolicProtocol(handlers=[send]), has_entry.axes)) == [is_changed(TO), is_changed(ME)]
 
 
 class SkipsLate(ChangedOnly):
