@@ -110,6 +110,7 @@ class Past(NamedTuple):
     def required(self) -> frozenset[tuple[MessageId, int]]:
         """Return the facts (m, d), "d must still get m", that the Propagation Constraints of Kshemkalyani and Singhal
         (Section 3) require: m is sent, not known to be delivered at d, and not followed by a later message to d."""
+        # A later message to d covers d for each message in its past: causal order then makes d get those first.
         uncovered = {s.message: s.message.dests for s in self.sent}
         for later in self.sent:
             dests = later.message.dests

@@ -4,8 +4,15 @@ Python calls `1`, `True` and `1.0` equal, and two named tuples of different clas
 apart. Every table, cache and comparison of states or packets therefore uses `freeze(value)` as its key.
 
 The canonical form of an int, str, bytes or None is the value itself. That of a tuple or frozenset is the tuple or
-frozenset of the forms of its items. Anything else becomes `(shape, *forms of its parts)`. No model holds a `Shape`, so
-forms are unambiguous. Forms refer to classes by object identity, and are valid in one process only.
+frozenset of the forms of its items. Anything else becomes `(shape, *forms of its parts)`, where the `Shape` stands for
+its class:
+
+    freeze((1, "a"))        (1, "a")
+    freeze(True)            (<bool>, 1)
+    freeze({"a": [1, 2]})   (<dict>, "a", (<list>, 1, 2))
+
+No model holds a `Shape`, so forms are unambiguous, and `thaw` can build the value again. Forms refer to classes by
+object identity, and are valid in one process only.
 
 A mutable object that occurs twice in a value is written out once, and is an *alias* of that occurrence afterwards.
 """
@@ -116,6 +123,7 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
         form = parts
     else:
         found = [] if _mutables is None else _mutables
+        # Only the outermost call has no `_mutables`. It starts again if some mutable object has occurred twice.
         form = tuple([part if type(part) in ATOMIC_TYPES else freeze(part, found) for part in parts])
         if _mutables is None and len(found) > 1 and _has_repeated_object(found):
             return _freeze_with_aliases(value, {})
@@ -341,22 +349,24 @@ def _derive_shape(value_type: type) -> Shape:
         return _REFERENCE
     base: Any = next(base for base in value_type.__mro__ if base in _BUILTIN_CONVERTERS or _is_extension_type(base))
     if base not in _BUILTIN_CONVERTERS or (base is object and is_library_value(value_type)):
+        # Its contents are hidden, so it is split as `copy` does. It counts as mutable unless it hashes by content.
         is_mutable = vars(object)["__hash__"] is value_type.__hash__ or value_type.__hash__ is None
         return Shape(value_type, _reduce, _rebuild, is_mutable, may_change=True)
-    contents, arguments = _BUILTIN_CONVERTERS[base]
+    split_base, base_arguments = _BUILTIN_CONVERTERS[base]
+    # A list, dict, set or the like: it is filled by `__init__`, whereas an immutable base is filled by `__new__`.
     is_container = base.__hash__ is None
     is_mutable = is_container or (base is object and not _is_frozen(value_type))
 
     def create(parts: Sequence[Any]) -> Any:
         if not is_container:
-            return base.__new__(value_type, *arguments(parts))
+            return base.__new__(value_type, *base_arguments(parts))
         value = base.__new__(value_type)
-        base.__init__(value, *arguments(parts))
+        base.__init__(value, *base_arguments(parts))
         return value
 
     slots, has_dict = slots_of(value_type), bool(value_type.__dictoffset__)
     if not slots and not has_dict:
-        return Shape(value_type, contents, create, is_mutable)
+        return Shape(value_type, split_base, create, is_mutable)
     members = (item for cls in value_type.__mro__ for item in vars(cls).items())
     cached_names = {name for name, member in members if isinstance(member, cached_property)}
 
@@ -367,9 +377,9 @@ def _derive_shape(value_type: type) -> Shape:
             attributes = attributes | _slot_values(value, slots)
         if cached_names and not is_mutable:
             lasting = {name: part for name, part in attributes.items() if name not in cached_names}
-            if not count_changeable((*lasting.values(), *contents(value))).mutable:  # else it may be out of date
+            if not count_changeable((*lasting.values(), *split_base(value))).mutable:  # else it may be out of date
                 attributes = lasting
-        return ("\0".join(attributes), *attributes.values(), *contents(value))
+        return ("\0".join(attributes), *attributes.values(), *split_base(value))
 
     def build(parts: Sequence[Any]) -> Any:
         names = parts[0].split("\0") if parts[0] else []
@@ -496,14 +506,18 @@ _BUILTIN_CONVERTERS: dict[type, tuple[Callable[[Any], Sequence[Any]], Callable[[
 """For each built-in base class: functions from a value to its parts, and from the parts to constructor arguments."""
 
 _REFERENCE = Shape(_Reference, lambda value: (), lambda parts: parts[0].target)
+"""The shape of an object that stands for itself, such as a class or an enum member."""
 _OPAQUE = Shape(_Opaque, lambda value: (), lambda parts: parts[0])
+"""The shape of an object that is compared by its own `==`."""
 _SET = Shape(frozenset, lambda value: (frozenset(value),), lambda parts: parts[0])
+"""The shape of the classes that are `identified_as_frozenset`."""
 _MULTISET = Shape(Counter, tuple, lambda parts: frozenset(thaw(form) for form, count in parts[0] for _ in range(count)))
 """The shape of a set with several identical items that `==` tells apart, such as two NaNs."""
 
 _SORTED_SET = Shape(frozenset, tuple, frozenset)
 """The shape of a set that holds mutable objects, in a value with aliases."""
 _ALIAS = Shape(object, tuple, tuple)
+"""The shape of a repeated mutable object. Its only part is the number of the first occurrence."""
 
 _shapes: dict[type, Shape] = {
     _Opaque: _OPAQUE,

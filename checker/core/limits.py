@@ -1,4 +1,9 @@
-"""Stops a search at its limits on states, time and memory, or on Ctrl-C and SIGTERM."""
+"""Stops a search at its limits on states, time and memory, or on Ctrl-C and SIGTERM.
+
+A search polls its `LimitMonitor` (`must_stop`, `is_interrupted`), and ends in order with a partial result. It cannot
+poll while a call of the model does not return. So a timer fires `GRACE_SECONDS` after the time limit or the signal,
+and raises `Aborted` inside that call.
+"""
 
 from __future__ import annotations
 
@@ -81,7 +86,9 @@ class LimitMonitor:
         self._deadline: Deadline | None = None
         """When to look for a model call that is stuck. A nested search leaves that to the enclosing one."""
         self._running_call: FrameType | None = None
+        """The call of user code that was running at the last signal or deadline, to see whether it is stuck."""
         self._outer = _innermost.get() if limits.is_nested else None
+        """The monitor whose stop also stops this nested search."""
         self._pool: ProcessPool | None = None
 
     def __enter__(self) -> LimitMonitor:

@@ -1,6 +1,8 @@
 """Resolves the properties to check: built-in names, claims of papers, and user-defined Python functions.
 
 A function's parameter names determine its *kind*: whether it is evaluated on states, packets, steps or global states.
+So `def small(packet): ...` is called for each packet, and `def grows(before, after): ...` for each step. The function
+is wrapped to report its errors, to get copies of mutable values, and to be tested for a dependence on set order.
 """
 
 from __future__ import annotations
@@ -50,6 +52,7 @@ PARAMETERS_BY_KIND = {
 }
 """The parameter names that a property function of each kind may use."""
 _MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "after"})
+"""The parameters whose values come from the model, and so may be mutable or hold sets."""
 
 
 @dataclass(frozen=True)
@@ -168,8 +171,10 @@ def select_properties(
     """
     if not specs:
         return tuple(dict.fromkeys((*_claimed_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
-    own = {NO_FAILURE: NO_FAILURE_PROPERTY} if isinstance(model, ExternalProgram) else {}
-    named = {s: own.get(s) or _find_claim(s, name) or _resolve_property(s) for s in specs if isinstance(s, str)}
+    for_programs = {NO_FAILURE: NO_FAILURE_PROPERTY} if isinstance(model, ExternalProgram) else {}
+    named = {
+        s: for_programs.get(s) or _find_claim(s, name) or _resolve_property(s) for s in specs if isinstance(s, str)
+    }
     by_name: dict[str, str | UserProperty] = {}
     for spec in specs:
         others = (*beside, *named.values(), *by_name.values())
@@ -277,6 +282,7 @@ def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> 
 
 def _pass_copies(predicate: Callable[..., bool]) -> Callable[..., bool]:
     """Wrap a property so that it cannot change a state or packet, as even reading a defaultdict would."""
+    # Recent values that needed no copy, by address. Holding them keeps their addresses taken.
     immutable: dict[int, Any] = {}
 
     def evaluate(**values: Any) -> bool:
@@ -308,6 +314,8 @@ def _test_set_orders(spec: str, predicate: Callable[..., bool]) -> Callable[...,
         holds = predicate(**values)
         if all(REVERSED.apply(v) is v for name, v in values.items() if name in _MODEL_VALUES):
             return holds
+        # Another order gives another verdict. The order is to blame if mere copying (UNCHANGED) keeps the verdict, or
+        # if two plain sets that were built in opposite orders (REBUILT) disagree too.
         if any(repeat(values, order) != holds for order in orders_to_try(next(numbers))) and (
             repeat(values, UNCHANGED) == holds or repeat(values, REBUILT[0]) != repeat(values, REBUILT[1])
         ):

@@ -1,6 +1,11 @@
 """Support for batches, atomic delivery, optional steps, recovery and failure detection (docs/guides/protocols.md).
 
-A *hook* is one of the methods `optional`, `recover` and `peer_crashed`, which a model may define.
+The first half has the types by which the semantics recognises such steps and packets. A *batch* is a packet whose
+control information holds whole messages (`messages_in`).
+
+The second half finds a model's *hooks*: the methods `optional`, `recover` and `peer_crashed`, which the checker calls
+if they exist. A model may also have a *helper* of its own that happens to be called `recover`. The two are told apart
+by their parameters, and by reading the model's bytecode for a use of the name (`find_hooks`).
 """
 
 from __future__ import annotations
@@ -162,17 +167,22 @@ def _flatten(value: Any, levels: int = 3) -> Iterator[Any]:
 def _may_load_from_model(cls: type, code: CodeType, name: str) -> bool:
     """Return whether `code` may take the attribute `name` from the model, unlike `state.recover()` in its methods."""
     bases = {base.__name__ for base in cls.__mro__}
-    in_model = not bases.isdisjoint(code.co_qualname.split("."))
-    for before, instruction in pairwise(i for i in dis.get_instructions(code) if i.opname != "EXTENDED_ARG"):
+    is_model_method = not bases.isdisjoint(code.co_qualname.split("."))
+    for previous, instruction in pairwise(i for i in dis.get_instructions(code) if i.opname != "EXTENDED_ARG"):
         if instruction.argval != name or instruction.opname not in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR"):
             continue
-        owner = before.argval[-1] if isinstance(before.argval, tuple) and before.argval else before.argval
+        # The previous instruction loads the object. One that loads two variables at once has the object last.
+        owner = previous.argval[-1] if isinstance(previous.argval, tuple) and previous.argval else previous.argval
         if instruction.opname == "LOAD_SUPER_ATTR":
             return True
-        if before.opname == "LOAD_GLOBAL":
+        if previous.opname == "LOAD_GLOBAL":
             is_model = owner in bases
-        elif "LOAD_FAST" in before.opname or before.opname == "LOAD_DEREF":
-            is_model = owner in ("self", *code.co_varnames[:1], *code.co_freevars) if in_model else owner != "self"
+        elif "LOAD_FAST" in previous.opname or previous.opname == "LOAD_DEREF":
+            # In the model's methods, the model is the first parameter or a closure variable. Elsewhere it may be any
+            # variable but `self`, which is an object of another class.
+            is_model = (
+                owner in ("self", *code.co_varnames[:1], *code.co_freevars) if is_model_method else owner != "self"
+            )
         else:
             is_model = True
         if is_model:

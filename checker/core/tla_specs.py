@@ -63,6 +63,7 @@ WORKLOAD_MODULE = "CausalWorkload"
 
 ASSUME_BLOCK = re.compile(r"^ASSUME\b.*?(?=^\S|\Z)", re.DOTALL | re.MULTILINE)
 ALLOWED_VALUES = re.compile(r'/\\ (\w+) \\in \{("\w[^}]*)\}')
+"""Matches a conjunct of ASSUME that lists the strings which a constant may be, and captures both."""
 CONSTANTS_BLOCK = re.compile(r"^CONSTANTS?\b(.*?)(?=^\S)", re.DOTALL | re.MULTILINE)
 COMMENT = re.compile(r"\\\*.*|\(\*.*?\*\)")
 DEFINITION = re.compile(r"^(\w+)(?:\([^=]*?\))?[ \t]*==", re.MULTILINE)
@@ -72,6 +73,7 @@ USE_CHECK_HINT = "use `precede check`"
 NUMBERED_PROCESSES = re.compile(r"(?:/\\|ASSUME|==)[ \t]*(?P<when>[^\n]*?=>)?[ \t]*Procs\s*=\s*1\.\.")
 """An assumption that the processes are the numbers 1 to n, with the optional condition `when`."""
 READING_CONDITION = re.compile(r'\s*(\w+)\s*(?:=\s*"(\w+)"|\\in\s*\{([^}]*)\})\s*=>')
+"""Matches a condition such as `KS_2 = "a" =>`. It captures the constant, then its one letter or its set of them."""
 CHOOSE_PROCESS = re.compile(r"CHOOSE \w+ \\in Procs\b")
 
 

@@ -2,6 +2,14 @@
 
 A *label* is the paper's step number in a trailing comment (`SENT = incremented(SENT, i, Dests) # s2`). `instrument`
 compiles a module so that each labelled statement sets a *mark*, a byte in an array, when it runs. Line numbers stay.
+That statement becomes, in outline:
+
+    __marks__[0] = 1                       # it has run
+    __old0__ = SENT
+    SENT = incremented(SENT, i, Dests)
+    if __old0__ != SENT: __marks__[1] = 1  # it has changed its variable
+
+`ModelCalls` clears the marks before each call of the model, and reads them afterwards.
 """
 
 from __future__ import annotations
@@ -66,12 +74,13 @@ class ModuleLabels:
         `calls` gives the number of calls for each combination of marks. Statements with the same label (alternative
         interpretations of one step) count as one: a call that ran any of them is one call.
         """
+        # For each label: the marks of its statements for "fired", for "changed" and for "waited".
         indices: dict[str, tuple[list[int], list[int], list[int]]] = {}
         for s in sorted(self.statements, key=lambda s: s.line):
             if s.owner is None or s.owner in owners:
-                kinds = indices.setdefault(s.label, ([], [], []))
-                for kind, index in zip(kinds, (s.fired, s.changed, s.waited), strict=True):
-                    kind.extend([] if index is None else [index])
+                mark_lists = indices.setdefault(s.label, ([], [], []))
+                for mark_list, index in zip(mark_lists, (s.fired, s.changed, s.waited), strict=True):
+                    mark_list.extend([] if index is None else [index])
 
         def total(marks: list[int]) -> int:
             return sum(n for flags, n in calls.items() if any(flags[mark] for mark in marks))
@@ -134,6 +143,7 @@ class _Instrumenter:
         body[:] = new_body
 
     def _take_label(self, statement: ast.stmt) -> str | None:
+        """Return the label on a statement's own lines or on its waiting `return`, and remove it, so it counts once."""
         lines = list(_header_lines(statement))
         if wait := _find_wait_return(statement):
             lines.append(wait.lineno)

@@ -2,6 +2,10 @@
 
 The user's files are not run again there: a script may lack a `__main__` guard, a notebook has no file, and a module's
 globals may have been set after its import. Only libraries are imported.
+
+cloudpickle does most of the work: for a module that is registered to be pickled *by value*, it stores the code of the
+classes and functions, and not just their names. The user's modules are registered so, and the *instrumented* ones:
+copies of built-in models that count their executed statements (`labels`), which have the global `__marks__`.
 """
 
 from __future__ import annotations
@@ -42,6 +46,8 @@ class _ModelPickler(cloudpickle.Pickler):  # type: ignore[misc]
             return _cache_function, (value.__wrapped__, value.cache_parameters())
         reduced = super().reducer_override(value)
         if isinstance(value, type) and "__slots__" in vars(value) and reduced is not NotImplemented:
+            # cloudpickle creates an empty class from the arguments `reduced[1]`, and then sets the members in
+            # `reduced[2]`. Slots work only if they are declared at creation, so they are moved there.
             members, _ = reduced[2]
             for name in [name for name, member in members.items() if type(member) is MemberDescriptorType]:
                 del members[name]
@@ -57,6 +63,7 @@ def _build_code(data: bytes, constants: tuple[Any, ...]) -> Any:
 
 def _has_cached_identity(function: Any) -> bool:
     """Return whether a `functools` cache holds a class or a sentinel, which a new call would not return again."""
+    # `functools` has no interface to the entries. They are among what the cache refers to and an empty one does not.
     common = {id(part) for part in get_referents(lru_cache(len))}
     parts = [part for part in get_referents(function) if id(part) not in common and part is not vars(function)]
     parts += [result for table in parts if type(table) is dict for result in table.values()]
@@ -73,26 +80,33 @@ def dump_with_code(value: Any, model: object, reachable: list[Any]) -> bytes:
     Raises whatever pickling raises, for example if the model uses a lock or an open file.
     """
     own_package = type(model).__module__.partition(".")[0]
-    names = {getattr(part, "__module__", None) for part in reachable if isinstance(part, type | FunctionType)}
+    defining_modules = {
+        getattr(part, "__module__", None) for part in reachable if isinstance(part, type | FunctionType)
+    }
     imported = {part.__name__: part for part in reachable if isinstance(part, ModuleType)}
     # Instrumented modules exist in this process only.
-    names |= {name for name, module in sys.modules.copy().items() if "__marks__" in getattr(module, "__dict__", ())}
-    own = {name for name in names | imported.keys() if name in sys.modules and _is_copied(name, own_package)}
+    defining_modules |= {
+        name for name, module in sys.modules.copy().items() if "__marks__" in getattr(module, "__dict__", ())
+    }
+    copied_names = {
+        name for name in defining_modules | imported.keys() if name in sys.modules and _is_copied(name, own_package)
+    }
     with ExitStack() as registered, BytesIO() as file:
-        for name in own - cloudpickle.list_registry_pickle_by_value():
+        for name in copied_names - cloudpickle.list_registry_pickle_by_value():
             cloudpickle.register_pickle_by_value(sys.modules[name])
             registered.callback(cloudpickle.unregister_pickle_by_value, sys.modules[name])
-        modules = {name: module for name, module in imported.items() if name in own and name != "__main__"}
+        modules = {name: module for name, module in imported.items() if name in copied_names and name != "__main__"}
         files = {part.__code__.co_filename for part in reachable if isinstance(part, FunctionType)}
-        cells = {name: entry for name in files if len(entry := linecache.cache.get(name, ())) > 1}  # of a notebook
-        _ModelPickler(file).dump((value, modules, cells))
+        # The source of a notebook cell exists only in `linecache`, and the analysis of the code needs it.
+        notebook_sources = {name: entry for name in files if len(entry := linecache.cache.get(name, ())) > 1}
+        _ModelPickler(file).dump((value, modules, notebook_sources))
         return file.getvalue()
 
 
 def load_with_code(data: bytes) -> Any:
     """Return the value that `dump_with_code` has pickled. An `import` inside a function finds the copied modules."""
-    value, modules, cells = pickle.loads(data)
-    linecache.cache.update(cells)
+    value, modules, notebook_sources = pickle.loads(data)
+    linecache.cache.update(notebook_sources)
     sys.modules.update(modules)
     return value
 

@@ -2,6 +2,13 @@
 
 Papers say "wait until ready". Models write `if late: return None`, `if ready: ... else: return None`, or a chain of
 tests. So branches are ranked by what they can return: no step, a step without a delivery, or a step that delivers.
+
+    if late:
+        return None                        # the body can return {NOTHING}
+    return Step(state, (), [message])      # the other branch {DELIVERS}, so it is the one that proceeds
+
+The code is read, not run. A branch may return only later, or through a variable, so each statement is turned into a
+`Continuation`: a function from what the variables may hold there to what the rest of the code may return.
 """
 
 from __future__ import annotations
@@ -55,6 +62,7 @@ class _BranchAnalysis:
         return _sort_key(self._body), _sort_key(self._other)
 
     def _analyse_block(self, statements: Sequence[ast.stmt], after: Continuation) -> Continuation:
+        """Return the continuation from the start of a block. It is built backwards, and cached since paths rejoin."""
         for statement in reversed(statements):
             after = cache(self._analyse_statement(statement, after))
         return after
@@ -101,6 +109,7 @@ def _analyse_assignment(statement: ast.Assign | ast.AnnAssign, value: ast.expr, 
     def ranks(known: Environment) -> Ranks:
         others = {(name, levels) for name, levels in known if name not in names}
         value_ranks = _rank_expression(value, known)
+        # An unknown name counts as a delivery anyway, so other values are not recorded: that keeps environments few.
         is_step = value_ranks != {DELIVERS} or _is_step_constructor(value)
         return after(frozenset(others | ({(name, value_ranks) for name in names} if is_step else set())))
 
@@ -116,6 +125,7 @@ def _rank_expression(value: ast.expr | None, known: Environment) -> Ranks:
     if isinstance(value, ast.Name):
         return dict(known).get(value.id, frozenset({DELIVERS}))
     if isinstance(value, ast.Call) and _is_step_constructor(value):
+        # `delivered` is the third parameter of Step, and may also hide in `*` or `**` arguments.
         delivers = len(value.args) > 2 or any(k.arg in ("delivered", None) for k in value.keywords)
         return frozenset({DELIVERS if delivers or any(isinstance(a, ast.Starred) for a in value.args) else HOLDS})
     return frozenset({DELIVERS})

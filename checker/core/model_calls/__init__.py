@@ -1,9 +1,15 @@
 """The checker's only way to call a model. Every return value is checked against the contract of precede.models.
 
-A model works on copies (`snapshots`). Calls are repeated, to detect nondeterminism, hidden state and set order, unless
-the model's code shows that this is needless (`code_analysis`). For coverage, each call records its *marks*: one flag
-for each executed statement that is labelled with a step of the paper.
-A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
+A search stores the result of a call and uses it for all equal states, so a model must behave as a pure function. It
+works on copies of its arguments (`snapshots`), and is called in one of two ways:
+
+- A *full check* (`_call_twice`) repeats the call and compares the results. That detects nondeterminism, state outside
+  the state value (`hidden_state`), and a dependence on the iteration order of a set (`set_order`).
+- A *single call* runs the model once. After the first calls, this is the usual way for a built-in model, and for a
+  user's model whose code shows that a repetition would find nothing (`code_analysis`).
+
+For coverage, each call records its *marks*: one flag for each executed statement that is labelled with a step of the
+paper. A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
 """
 
 from __future__ import annotations
@@ -94,7 +100,9 @@ class ModelCalls(ContractChecker):
         self._checked_until = FULLY_CHECKED_CALLS if loaded.built_in and is_sampled else math.inf
         """Calls up to this number all get a full check; of the later ones, only a sample does."""
         self._awaits_analysis = is_sampled and not loaded.built_in
+        """Whether the code of a user's model has yet to be analysed, which happens after the first calls."""
         self._single: SingleCaller | None = None
+        """Makes the single calls of a user's model, once the analysis has allowed them."""
         self._calls_with_sets = self._random_calls = 0
         self._fills_dict_from_set: str | None = None
         """A method in which the order of a set decides that of a dict. Then no call may depend on a dict's order."""
@@ -335,7 +343,8 @@ class ModelCalls(ContractChecker):
             validated = validate(result, *arguments)
             flags = bytes(marks)
             counts[flags] = counts.get(flags, 0) + 1
-            # The order of anything but a set matters only once the model is known to fill a dict from a set.
+            # `seen.bits` says whose iteration order the call has used (`order_probes`). That of anything but a set
+            # matters only once the model is known to fill a dict from a set.
             if single and seen.bits and (seen.bits != OTHER_ORDER or self._fills_dict_from_set):
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
                 marks[:] = flags
@@ -345,14 +354,14 @@ class ModelCalls(ContractChecker):
         self, single: SingleCaller, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...], result: Any
     ) -> Any:
         """Repeat a single call if its probes have seen an order or an address. Return the result to use."""
-        sets, addresses = single.may_depend_on_sets(), single.may_depend_on_addresses()
-        dicts = bool(self._fills_dict_from_set) and single.may_depend_on_dicts()
-        if sets and self._traits_of(arguments) & HAS_SETS:
+        uses_set_order, uses_addresses = single.may_depend_on_sets(), single.may_depend_on_addresses()
+        must_test_dicts = bool(self._fills_dict_from_set) and single.may_depend_on_dicts()
+        if uses_set_order and self._traits_of(arguments) & HAS_SETS:
             result = self._test_set_orders(Call(method, validate, arguments, result))
-            dicts = bool(self._fills_dict_from_set)
-        elif addresses:
+            must_test_dicts = bool(self._fills_dict_from_set)
+        elif uses_addresses:
             self._require_same_result(Call(method, validate, arguments, result))
-        if dicts:
+        if must_test_dicts:
             self._require_any_dict_order(Call(method, validate, arguments, result))
         return result
 
@@ -364,19 +373,19 @@ class ModelCalls(ContractChecker):
         traits = self._traits_of(arguments)
         if traits & IS_MUTABLE:
             self._pure.is_mutable = True
-        before = [freeze(value, []) for value in arguments] if traits & MAY_CHANGE else None
-        generators = self._hidden_state.read_generators() if self._hidden_state else []
+        frozen_arguments = [freeze(value, []) for value in arguments] if traits & MAY_CHANGE else None
+        random_states = self._hidden_state.read_generators() if self._hidden_state else []
         self._marks[:] = self._no_marks
         result = validate(self._evaluate(method, arguments), *arguments)
         marks = bytes(self._marks)
         self._mark_counts[marks] = self._mark_counts.get(marks, 0) + 1
-        if before is not None and [freeze(value, []) for value in arguments] != before:
+        if frozen_arguments is not None and [freeze(value, []) for value in arguments] != frozen_arguments:
             raise self._error(
                 f"{method} changes the state or packet that it is given in a part that is declared immutable, such as "
                 "a tuple or a frozen dataclass: use a plain class, or return a new value"
             )
         call = Call(method, validate, arguments, result)
-        if generators and self._hidden_state and self._hidden_state.read_generators() != generators:
+        if random_states and self._hidden_state and self._hidden_state.read_generators() != random_states:
             self._test_random_call(call)
         if traits & HAS_SETS:
             result = self._test_set_orders(call)
@@ -406,6 +415,7 @@ class ModelCalls(ContractChecker):
                 self._calls_with_sets = 0  # the first calls that use an order get all orders, however late they come
 
     def _traits_of(self, arguments: tuple[Any, ...]) -> int:
+        """Return the union of the traits of the arguments: MAY_CHANGE, HAS_SETS and IS_MUTABLE."""
         traits = 0
         for value in arguments:
             own_traits, _ = self._traits.get(id(value)) or self._find_traits(value)
@@ -448,7 +458,12 @@ class ModelCalls(ContractChecker):
             raise self._nondeterminism_error(call.method)
 
     def _test_set_orders(self, call: Call) -> Any:
-        """Raise ModelError if the behaviour depends on the order of a set; else return the result to use."""
+        """Raise ModelError if the behaviour depends on the order of a set; else return the result to use.
+
+        The call is repeated with the sets in its arguments in other orders. Two differences are harmless: the same
+        alternatives or packets in another order, and a dict whose keys are in another order. The result for the
+        CANONICAL order is then used, so that it does not depend on how the sets happened to be built.
+        """
         self._calls_with_sets = count = self._calls_with_sets + 1
         result, rule, fills_dict = call.result, self.channel_rule, False
         for order in orders_to_try(count):
@@ -486,6 +501,7 @@ class ModelCalls(ContractChecker):
         return result
 
     def _key_without_dict_order(self, call: Call, result: Any) -> Hashable:
+        """Return a key for comparing results of `call` that ignores the order of the keys in their dicts."""
         result = SORTED_DICTS.apply(result)
         return behaviour_key(result, self.channel_rule) if call.method in STEP_METHODS else freeze(result)
 

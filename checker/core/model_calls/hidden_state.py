@@ -5,6 +5,11 @@ functions, with everything that they hold. The search for them does not enter li
 
 Changing such a variable is no error, since a cache or a log changes too. It is an error if a result depends on it. So
 after a change each call is repeated with the initial values, and earlier calls are repeated with the present ones.
+
+For example, a model counts its sends in `self.count`, and puts that number into each packet. With `self.count` set back
+to 0, its second send gives another packet, and is reported. If it only logs the number, both packets are the same.
+
+`_VariableFinder` finds the variables, `Snapshot` saves and restores their values, and `HiddenStateDetector` tests.
 """
 
 from __future__ import annotations
@@ -64,6 +69,7 @@ class HiddenStateDetector:
         self._model, self._start_all, self._repeats = model, start_all, repeats
         self.initial = Snapshot(model)
         self._modules = len(sys.modules)
+        """The number of imported modules when `initial` was taken."""
         self._started: Snapshot | None = None
         """The variables after `start` has run for every process; taken when a test first needs them."""
         self.calls: list[Call] = []
@@ -71,6 +77,7 @@ class HiddenStateDetector:
         self._count = self._next_test = 0
         """The number of calls so far, and that of the next call to test."""
         self._tests, self._seconds = 0, 0.0
+        """How often the stored calls were tested, and the CPU time of all repetitions."""
         self._misses: dict[Any, int] = {}
         """For each cached function, its number of misses when its keys were last inspected."""
 
@@ -250,10 +257,13 @@ class _VariableFinder:
         self._model, self._enters_built_in = model, enters_built_in
         self.cache_clearers: list[Callable[[], object]] = []
         self._queue: deque[tuple[str, Any]] = deque([("self", model)])
+        """The objects still to visit, each with its name for messages."""
         self.cached_functions: list[Any] = []
         self.seen: dict[int, tuple[str, Any]] = {}
         self._names: set[str] = set()
+        """The globals and attributes that the functions visited so far mention."""
         self._modules: dict[int, dict[str, Any]] = {}
+        """The globals of the user's modules that were reached, by address."""
 
     def variables(self) -> Iterator[Variable]:
         """Yield the variables. A global counts as reached once any reached function mentions its name."""
@@ -274,6 +284,7 @@ class _VariableFinder:
             yield _globals_variable(namespace, self._names)
 
     def _visit(self, path: str, value: Any) -> Iterator[Variable]:
+        """Yield the variables that `value` itself consists of, and queue the objects to which it leads."""
         value_type = type(value)
         if value_type in _WRAPPER_ATTRIBUTES:
             self._queue += [(path, getattr(value, name)) for name in _WRAPPER_ATTRIBUTES[value_type]]
@@ -412,6 +423,8 @@ def _globals_variable(namespace: dict[str, Any], names: set[str]) -> Variable:
 
 
 def _slots_variable(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
+    """Return the slots of an object, or the content of a closure cell, as a variable that reads as a dict."""
+
     def read() -> dict[str, Any]:
         values = {}
         for name, descriptor in descriptors.items():

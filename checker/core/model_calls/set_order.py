@@ -1,4 +1,12 @@
-"""Copies a call's arguments so that their sets iterate in another order, to test that a model does not depend on it."""
+"""Copies a call's arguments so that their sets iterate in another order, to test that a model does not depend on it.
+
+Equal sets may iterate differently, depending on how they were built. The checker takes them for one state, so a model
+that picks `next(iter(pending))` would be checked for only one of its choices. Such a call gives another result when
+it is repeated on `REVERSED.apply(state)`, and is reported.
+
+Python offers no way to choose the order of a set. So the copies are instances of subclasses with their own `__iter__`
+(`_make_set_order`). Their operators return the subclass again, so that `pending - done` is reordered too.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +46,7 @@ class SetOrder:
         mutable: type[set[Any]] = set,
         order_keys: Callable[[list[Any]], list[Any]] | None = None,
     ) -> None:
-        """With `order_keys`, the keys of each dict are reordered too."""
+        """`mutable` is the class for copies of a `set`. With `order_keys`, the keys of each dict are reordered too."""
         self._rebuild, self._mutable, self._order_keys = rebuild, mutable, order_keys
         self._copies: dict[Hashable, Any] = {}
         """Recent results, mostly by the address of the original."""
@@ -78,6 +86,7 @@ class SetOrder:
         if value_type is frozenset and len(copies) > 1:
             return self._rebuild(copies)
         if value_type is set:
+            # A plain set takes its order from the rebuilt frozenset; a subclass reorders its items when it iterates.
             return self._mutable(self._rebuild(copies) if self._mutable is set else copies)
         if self._order_keys and shape and isinstance(value, dict) and not isinstance(value, OrderedDict):
             copy = shape.build(copies)

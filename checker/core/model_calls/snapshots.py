@@ -3,6 +3,11 @@
 The checker holds only *snapshots*: copies, in the user's own types, that no model can reach. A call gets fresh copies
 of its arguments, and each step is copied at the moment when the model returns or yields it. The state and each packet
 are copied separately, so they share nothing. Immutable values are never copied.
+
+So `state.clock[me] += 1; return Step(state)` is allowed: it changes a copy, and the stored state stays as it was.
+
+One kind of mutable object is not copied: a *variable* of the model, such as a global table or a sentinel, that a state
+refers to. It is *pinned* (`identity.pinned`), which means that all states share it, and it is checked never to change.
 """
 
 from __future__ import annotations
@@ -28,7 +33,8 @@ STATE_METHODS = ("start", "recover")
 """The model methods that return a state."""
 
 INSPECTED_CALLS, INSPECTION_INTERVAL = 4000, 64
-"""While all results were immutable, `PureModel.call` inspects the first ones, and then one in so many."""
+"""While all results were immutable, `PureModel.call` searches the first ones for mutable objects, and then one in so
+many."""
 
 MAX_REMEMBERED_MODELS = 16
 _variables: dict[int, dict[int, tuple[str, Any]]] = {}

@@ -1,4 +1,9 @@
-"""Copies states and control information, lists their fields, and names the part of a value that cannot be copied."""
+"""Copies states and control information, lists their fields, and names the part of a value that cannot be copied.
+
+`copy_value` takes the place of `copy.deepcopy`: it runs no code of the user, and shares whatever is immutable. It
+splits an object into parts and builds it again by the `Shape` of its class (`core/identity.py`). If it fails,
+`find_defect` walks the value a second time, with names, to say for example that `state.peers[2]` is a lock.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +87,7 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
         shape = shape_of(kind)
         if shape.is_mutable and is_kept(address):
             return value
+        # A shortcut for the most frequent case: a container of scalars.
         is_flat = (kind is list or kind is set or kind is dict) and _all_scalars(map(type, value))
         if is_flat and (kind is not dict or _all_scalars(map(type, value.values()))):
             copy = value.copy()
@@ -93,11 +99,11 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
             raise CannotCopy
         elif hasattr(kind, "__array_interface__"):
             _require_own_memory(value, copies)
-    new = [part if type(part) in SCALAR_TYPES else _copy(part, copies, is_kept, levels - 1) for part in parts]
+    copied_parts = [part if type(part) in SCALAR_TYPES else _copy(part, copies, is_kept, levels - 1) for part in parts]
     is_mutable = shape.is_mutable if shape else isinstance(value, set)
-    if not is_mutable and all(map(is_, new, parts)):
+    if not is_mutable and all(map(is_, copied_parts, parts)):
         return value
-    copy = shape.build(new) if shape else kind(new)
+    copy = shape.build(copied_parts) if shape else kind(copied_parts)
     copies[address] = copy, value
     return copy
 

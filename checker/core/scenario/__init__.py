@@ -146,7 +146,9 @@ class _Parser:
         self.processes: int | None = None
         self.messages: dict[str, ScriptedMessage] = {}
         self.after: dict[str, tuple[int, list[str]]] = {}
+        """For each message: its line number, and the names after `after`, which may be defined further down."""
         self.arrivals: list[tuple[int, int, list[str]]] = []
+        """For each `arrive` line: its number, its process and its names."""
 
     def parse_line(self, number: int, line: str) -> None:
         """Parse one line that is neither empty nor a comment."""

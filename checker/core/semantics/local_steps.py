@@ -2,6 +2,10 @@
 
 These are pure functions on plain values. The module `system` decides which steps are enabled. Under *semantic* order, a
 step names the earlier local event on which it depends, and only dependent messages are ordered.
+
+A model names a message only by sender and number. The checker must find the send that is meant (a `Sent`, which has
+the causal past) to judge a delivery. Usually one send matches. But a process that restarts without stable storage
+numbers its messages from 1 again, so there may be several; `_matching_sends` and `_choose_send` decide among them.
 """
 
 from __future__ import annotations
@@ -180,13 +184,18 @@ def _apply_step(
     local: LocalState, process: int, step: Step, sent: Sent | None, depends_on: int | None, batches: bool,
     is_send: bool = False,
 ) -> Effect:  # fmt: skip
-    """Apply `step`: match each delivered or transmitted message with its send, and check the deliveries."""
+    """Apply `step`: match each delivered or transmitted message with its send, and check the deliveries.
+
+    `sent` is the message that the step sends or receives, if any. `batches` is as in `after_send`.
+    """
     past, violated, delivered = local.past, set(), []
     is_atomic = type(step.delivered) is AtomicDelivery
     for message in step.delivered:
         candidates = _require_sends(message, local, past, sent, process, "delivers")
         chosen_send = candidates[0] if is_send else _choose_send(candidates, sent, local.held, past, process)
         delivered.append(chosen_send)
+        # A restarted process may mistake a message from its earlier life for one to itself: that violates Integrity.
+        # For a message of its present life, it is an error of the model.
         is_stray = process not in chosen_send.message.dests
         if is_stray and chosen_send.message.number > local.earlier:
             raise ModelError(f"process {process} delivers its own message, which is not addressed to it")
@@ -196,18 +205,21 @@ def _apply_step(
             violated.add("CausalOrder")
         past = past.after_delivery(chosen_send, process, depends_on)
     if is_atomic:
+        # A set is judged against the past after all its deliveries, so its members need no order among themselves.
         delivered = in_causal_order(delivered)
-        new = (s for s in delivered if process in s.message.dests and (s.id, process) not in local.past.delivered)
-        if not all(is_deliverable(each, past, process) for each in new):
+        first_deliveries = (
+            s for s in delivered if process in s.message.dests and (s.id, process) not in local.past.delivered
+        )
+        if not all(is_deliverable(each, past, process) for each in first_deliveries):
             violated.add("CausalOrder")
     transits = []
     for packet in sorted(step.packets, key=lambda p: p.to):
-        own = None
+        packet_send = None
         if isinstance(packet, Packet):
-            own = _require_sends(packet.message, local, past, sent, process, "transmits")[0]
-        named = messages_in(packet.control) if batches else ()
-        carried = frozenset(s for message in named for s in _matching_sends(message, local, past, sent, process)[:1])
-        transits.append(_with_batch(Transit(packet, own), carried))
+            packet_send = _require_sends(packet.message, local, past, sent, process, "transmits")[0]
+        batched = messages_in(packet.control) if batches else ()
+        carried = frozenset(s for message in batched for s in _matching_sends(message, local, past, sent, process)[:1])
+        transits.append(_with_batch(Transit(packet, packet_send), carried))
     held = frozenset(s for s in local.held if (s.id, process) not in past.delivered)
     after = local._replace(state=step.state, past=past, held=held, last=tuple(transits))
     return Effect(after, after.last, tuple(s.message for s in delivered), frozenset(violated), is_atomic)
@@ -243,7 +255,7 @@ def _choose_send(candidates: list[Sent], current: Sent | None, held: frozenset[S
         """Prefer, in this order: the oldest undelivered send that has arrived; the send at hand, although it is
         delivered; the oldest undelivered one in the causal past; the newest delivered one."""
         if (sent.id, at) in past.delivered:
-            return 1 if sent is current else 3, -sent.message.number
-        return 0 if sent is current or sent.id in arrived else 2, sent.message.number
+            return (1 if sent is current else 3), -sent.message.number
+        return (0 if sent is current or sent.id in arrived else 2), sent.message.number
 
     return min(candidates, key=rank)

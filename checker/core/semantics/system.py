@@ -42,6 +42,7 @@ def combine_receipts(
     Raises ModelError beyond `MAX_COMBINATIONS`.
     """
     outcomes = {}
+    # Each entry is a partial outcome: its number so far, the product S * R1 * ... so far, and the packets left.
     stack = [(number, len(sends), outcome, packets) for number, (outcome, packets) in enumerate(sends)]
     while stack:
         number, product, outcome, packets = stack.pop()
@@ -321,6 +322,7 @@ class System:
 
         def receive(effects: Effects, transit: Transit) -> list[Effects]:
             to = transit.packet.to
+            # The receiver may have acted earlier in this rendezvous; it then continues from that state.
             local = next((effect.local for p, effect in reversed(effects) if p == to), self.locals[to])
             steps = self._receive_steps_in(local, transit)
             if not steps:
@@ -330,8 +332,8 @@ class System:
         sender, message = self.locals[process], self._next_message(process, dests)
         steps = self._send_steps(process, dests)
         sends = [after_send(sender, step, message, self.takes_own, self.batches) for step in steps]
-        starts = [([(process, send)], [t for t in send.transmitted if t.sent]) for send in sends]
-        return combine_receipts(starts, receive), refusals
+        sends_with_packets = [([(process, send)], [t for t in send.transmitted if t.sent]) for send in sends]
+        return combine_receipts(sends_with_packets, receive), refusals
 
     def _why_not_receive(self, transit: Transit) -> str | None:
         at = transit.packet.to
@@ -368,8 +370,12 @@ class System:
         return "it is not down" if fault.kind == "restart" and not is_down else None
 
     def _cut_packets(self, crash: FaultEvent) -> tuple[Transit, ...] | None:
-        """Return the packets that a crash cuts off; None if they are not all in transit, or if a later packet of the
-        same step stays that is equal to one of them or behind it in a queue. Of equal packets the youngest is taken."""
+        """Return the packets that a crash cuts off (--partial-sends); None if that cut is not possible.
+
+        Bit i of `crash.place` selects packet i of the process's last step. Each selected packet must still be in
+        transit; of equal ones the youngest is taken. No later packet of the step may stay if it is behind a selected
+        one in a FIFO queue, or is equal to one, which would only repeat another cut.
+        """
         if not crash.place:
             return ()
         last = self.locals[crash.process].last if self.bounds.cuts_sends else ()
@@ -377,7 +383,8 @@ class System:
             return None
         cut: list[Transit] = []
         for bit, transit in enumerate(last):
-            if not crash.place >> bit & 1:
+            is_selected = crash.place >> bit & 1
+            if not is_selected:
                 if any(t.key == transit.key or (self._is_fifo() and _queue_of(t) == _queue_of(transit)) for t in cut):
                     return None
                 continue
@@ -402,6 +409,7 @@ class System:
         older = channel[: transit.index_in(channel)]
         if self.calls.detects_crashes:
             older = [t for t in older if _queue_of(t) == _queue_of(transit)]
+        # Under "fifo" a packet may pass older ones that the model makes wait; under "fifo-delivery" it may not.
         if self.calls.channel_rule == "fifo":
             return next((t for t in older if self._receive_steps(t)), None)
         return older[0] if older else None

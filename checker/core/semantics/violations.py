@@ -60,6 +60,8 @@ def find_inversion(deliveries: Deliveries, simultaneous: Set[tuple[int, int]] = 
         return all((p, index) in simultaneous for index in range(begin + 1, end + 1))
 
     for p, q, at_p, at_q in common_messages(deliveries):
+        # Without atomic deliveries, the first position at which the two orders differ is an inversion. With them it
+        # may be excused, so all pairs are tried.
         for first, second in zip(at_p, at_q, strict=True) if not simultaneous else combinations(at_p, 2):
             is_inverted = first != second and at_q.index(second) < at_q.index(first)
             if is_inverted and not is_atomic(p, first, second) and not is_atomic(q, second, first):
@@ -131,7 +133,9 @@ class LoopMonitor:
 
     def observe(self, run: Run, taken: StepTaken | None) -> None:
         """Record the next state of the loop and the step `taken` to it; pass None for the loop's first state."""
-        enabled, forced, self._forced = set(_enabled_fair_actions(run)), self._forced, run.forced_internals()
+        enabled = set(_enabled_fair_actions(run))
+        forced = self._forced  # the internal steps that were not optional in the state before `taken`
+        self._forced = run.forced_internals()
         if taken is None:
             self._start_state, self._always_enabled = run.global_state(), enabled
             self.refused = refused_sends(run) if self._property == "SendProgress" else []
@@ -148,6 +152,7 @@ class LoopMonitor:
 
     def is_fair_violation(self, run: Run) -> bool:
         """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
+        # What stays wrong throughout the loop; for Delivery, the default below, it is the undelivered copies.
         evidence = {"Agreement": find_disagreement(run.deliveries, run.down), "SendProgress": self.refused}
         is_fair = self._always_enabled <= self._executed and not run.stopped_timers()
         is_closed = run.global_state() == self._start_state

@@ -82,7 +82,14 @@ run:
 define internal void @body(ptr align 8 dereferenceable({frame_bytes}) %frame, ptr %results) nounwind noinline {{
 {body}}}
 """
-"""`body` takes the frame for constant, so it must not be inlined, nor the (volatile) stores to the frame removed."""
+"""The LLVM text of the entry function. `@ranks` has the number of dimensions of each argument, 0 for a number. It does:
+
+    for word, rank in zip(words, ranks):
+        frame += [word] if rank == 0 else [the data address of the array at `word`, *its shape]
+    body(frame, results)
+
+`body` takes the frame for constant, so it must not be inlined, nor the (volatile) stores to the frame removed.
+"""
 
 
 def compiled(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledKernel:

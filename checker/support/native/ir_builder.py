@@ -1,5 +1,10 @@
 """Typed values of kernels, and the LLVM instructions (as text) that compute with them.
 
+A `Value` holds no number, but the names of the registers that will hold it at run time. Each method of `Builder`
+appends instructions and returns the value of their result. For integers in the registers %r1 and %r2,
+`binary("Add", a, b)` appends `%r3 = add i64 %r1, %r2` and returns `Value(INT, ("%r3",))`. Control flow is left to
+`translator`.
+
 The rules are Numba's, which `bounds_checks` cross-checks. Integers are 64 bits wide and wrap around. An operation is
 unsigned only if both operands are. `//` and `%` round down, and give 0 for a divisor of 0. Shift counts are taken
 modulo 64. A negative index counts from the end. Numba rounds uint64 and a signed integer to floats where they meet;
@@ -397,6 +402,7 @@ class Builder:
         if _as_number(index).kind not in "iu":
             raise Unsupported("an index that is not an integer")
         may_be_negative = may_be_negative or self.has_negative_indices or index.register.startswith("-")
+        # A constant is its own "register", so one that consists of digits is known not to be negative.
         if index.type != INT or index.register.isdigit() or not may_be_negative:
             return self.convert(index, INT)
         is_negative = self.compare("Lt", index, constant(0))

@@ -6,6 +6,12 @@ argument types. Each assignment may give a variable a new type, and where paths 
 can be read only where every path has assigned it. Globals are constants. A `range` with step 0, or the assignment of an
 array to a slice of another length, aborts the process.
 
+LLVM code consists of basic blocks, and assigns each register once. So the translator keeps, for the path that it is on,
+a table from each Python variable to the registers with its present value. A path that has yet to be continued is an
+`Edge`. In `if c: x = 1` / `else: x = 2.5`, `fork` makes two edges, and each branch is translated on one. `join` then
+starts a block where they meet, in which `x` is a new float register. A *phi* instruction sets it according to the
+block from which control came.
+
 This subset is frozen: it does not grow (docs/internals/kernels.md says why).
 """
 
@@ -177,6 +183,7 @@ class _Translator(Builder):
         self.globals = dict(referenced_values(kernel))
         self.variables: Variables = {}
         self.exits: dict[type, list[Edge]] = {ast.Return: [], ast.Break: [], ast.Continue: []}
+        """The paths that have ended in a `return`, `break` or `continue`, and wait to be joined at its target."""
 
     def translate(self, types: Sequence[Type]) -> Function:
         """Return the LLVM function for parameters of these types. It returns a struct of the result's registers."""
@@ -325,6 +332,7 @@ class _Translator(Builder):
         types = {name: value.type for name, value in entry.variables.items()}
         while True:
             self.exits = {kind: [] for kind in outer}
+            # A variable that the loop assigns gets new registers at its head, for the first and all later iterations.
             carried = {name: self.new_value(type) for name, type in types.items() if name in assigned}
             start = Edge(self.new_block(), {name: entry.variables[name] for name in types} | carried)
             self.join([start])
@@ -359,6 +367,7 @@ class _Translator(Builder):
 
         def body() -> list[Edge]:
             index = self.variables[counter]
+            # A step of 1 cannot pass `stop`, so LLVM is told that it does not wrap (nsw, nuw). Others saturate.
             sign = "s" if index.type == INT else "u"
             if step.register in ("1", "-1"):
                 following = self.emit(f"add n{sign}w i64 {index.register}, {step.register}")

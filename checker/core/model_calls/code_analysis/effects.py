@@ -1,7 +1,17 @@
 """Reads from a model's syntax trees what its code may change, and which loops give one result in any order.
 
-An *effect* is a change of anything but a *fresh* container: one that the function itself has created. Methods are
-matched by name, and whatever is unknown counts as an effect.
+A model must not depend on the iteration order of a set. Testing that means repeating the call, which is needless for
+an *order-free* loop such as the first of these:
+
+    total = 0                       order = []
+    for d in pending:               for d in pending:
+        total += clock[d]               order.append(d)
+
+The body of an order-free loop has no *effect*: it changes nothing but *accumulators* like `total`, by operations that
+commute. A function that it calls may also change a *fresh* container: one that this function itself has created.
+
+`Scope` tells what the names in one function stand for. `Effects` finds the functions with effects, and judges loops
+(`is_order_free`). Both err on the safe side: methods are matched by name, and whatever is unknown counts as an effect.
 """
 
 from __future__ import annotations
@@ -79,8 +89,8 @@ class Scope:
         if self.function.__name__ in ("__init__", "__post_init__") and arguments and bindings == arguments[:1]:  # self
             return True
         values = [assigned_value(binding) for binding in bindings if not isinstance(binding, ast.AugAssign)]
-        new = _DISPLAYS | ast.Constant | ast.Tuple
-        return all(isinstance(value, new) or self.calls(value, *_CONSTRUCTORS) for value in values)
+        literals = _DISPLAYS | ast.Constant | ast.Tuple
+        return all(isinstance(value, literals) or self.calls(value, *_CONSTRUCTORS) for value in values)
 
     def _is_captured(self, node: ast.AST) -> bool:
         """Return whether `node` is in an inner function or comprehension, which may run many times in one call."""
@@ -105,15 +115,18 @@ class Effects:
         for scope in self.scopes:
             for node in scope.nodes:
                 self._require_plain_access(scope, node)
+        # Merely reading such a dict may add a key.
         self.has_default_dicts = any(kind is defaultdict for kind in reachable.library) or (
             "__missing__" in self.function_names
         )
         self.changes_values = any(_is_change(scope, node, True) for scope in self.scopes for node in scope.nodes)
         self.changes_values |= any(map(_may_change_arguments, reachable.library))  # called through a variable
+        """Whether the code may change an object in place that is not fresh."""
         self._impure: set[str] = set()
         """The names of the functions that may have an effect."""
         self._find_impure_functions()
         self.has_exact_sums = not reachable.has_floats and "__radd__" not in self.function_names
+        """Whether a sum is the same in any order: no variable holds a float, and no class defines `__radd__`."""
         self.has_plain_order = self.function_names.isdisjoint(("__lt__", "__gt__"))
         """Whether `<` is known to be a strict order, so that ties are all that `sorted` could show of a set's order."""
         self.may_ignore_order = not (
@@ -141,6 +154,8 @@ class Effects:
         """Raise NotAnalysable if `node` may change something that no snapshot of the model's variables shows."""
         name = scope.function.__name__
         if isinstance(node, ast.Attribute):
+            # Special attributes such as `__dict__` reach around the analysis. Only a constructor may use some: to call
+            # another constructor, or `object.__setattr__(self, ...)` as a frozen dataclass must.
             if node.attr.endswith("__") and node.attr not in ("__class__", "__name__", "__qualname__"):
                 call = scope.parents[id(node)]
                 on_self = isinstance(call, ast.Call) and any(map(scope.is_fresh, call.args[:1]))
@@ -165,9 +180,11 @@ class Effects:
     def occur_in(self, scope: Scope, root: ast.AST) -> bool:
         """Return whether running `root`, with all that it calls, may have an effect. For a part of a function, a
         change of the function's fresh containers is one too."""
-        is_call = isinstance(root, Definition)
+        is_whole_function = isinstance(root, Definition)
         for node in walk(root):
-            if _is_change(scope, node, is_call) or (isinstance(node, ast.NamedExpr) and not is_call):
+            if _is_change(scope, node, is_whole_function) or (
+                isinstance(node, ast.NamedExpr) and not is_whole_function
+            ):
                 return True
             if isinstance(node, ast.Name | ast.Attribute):
                 value = scope.resolve(node)
@@ -175,13 +192,14 @@ class Effects:
                 if (value.__name__ if isinstance(value, FunctionType) else name) in self._impure:
                     return True
             elif isinstance(node, ast.Call):
+                # A function that is passed as `key=`, or to `map` and the like, is called too.
                 callees = [node.func, *(keyword.value for keyword in node.keywords if keyword.arg == "key")]
                 target = scope.resolve(node.func)
                 takes_function = target is map or target is filter or module_name(target).endswith("functools")
                 takes_function |= getattr(target, "__name__", "") in ("dropwhile", "takewhile", "filterfalse")
                 if takes_function:
                     callees += node.args[:1]
-                if not all(self.is_known(scope, one) for one in callees):
+                if not all(self.is_known(scope, callee) for callee in callees):
                     return True
         return False
 
@@ -285,7 +303,8 @@ def _name_of(scope: Scope, node: Definition) -> str:
 
 
 def _is_change(scope: Scope, node: ast.AST, ignores_fresh: bool) -> bool:
-    """Return whether `node` itself may change a value."""
+    """Return whether `node` itself may change a value. With `ignores_fresh`, a method such as `append` does not count
+    if its object is fresh."""
     if isinstance(node, ast.AugAssign):  # `+=` changes a list in place
         is_number = isinstance(node.value, ast.Constant) and type(node.value.value) is int
         return not (is_number and isinstance(node.op, ast.Add | ast.Sub)) and not scope.is_fresh(node.target)
@@ -312,6 +331,7 @@ def _has_own_equality(cls: type) -> bool:
     if is_dataclass(cls) and not all(member.compare for member in fields(cls)):
         return cls.__hash__ is not None
     equals = cls.__eq__
+    # `dataclass` compiles the methods that it writes inside a function called `__create_fn__`.
     is_handwritten = isinstance(equals, FunctionType) and not equals.__code__.co_qualname.startswith("__create_fn__")
     return is_handwritten and cls.__hash__ is not None
 
@@ -336,6 +356,7 @@ def _is_in_loop(scope: Scope, node: ast.AST) -> bool:
     if node is scope.node:
         return False
     parent = scope.parents[id(node)]
+    # The iterable of a `for`, or of the first clause of a comprehension, is evaluated once, before that loop.
     if isinstance(parent, ast.comprehension) and parent.iter is node:
         owner: Any = scope.parents[id(parent)]
         return owner.generators[0] is not parent or _is_in_loop(scope, owner)
@@ -371,6 +392,7 @@ def _accumulation(scope: Scope, node: ast.stmt) -> _Accumulation | None:
         case ast.Assign([ast.Name(name)], ast.Constant(bool(flag))):
             return _Accumulation(name, f"flag {flag}", [])
         case ast.Assign([target], ast.Call(function, [first, second], [])) if scope.calls(node.value, min, max):
+            # `n = max(n, x)` or `d[k] = max(d.get(k, 0), x)`, with the arguments in either order.
             for old, new in ((first, second), (second, first)):
                 match target, old:
                     case ast.Name(name), ast.Name(same) if name == same:
@@ -410,6 +432,7 @@ def _code_before(scope: Scope, node: ast.AST) -> Iterator[ast.AST]:
 def _captured_names(scope: Scope) -> set[str]:
     """Return the names that inner functions and generators read, or that belong to another scope."""
     lazy = [node for node in scope.nodes[1:] if isinstance(node, Definition | ast.GeneratorExp)]
+    # A generator inside `sum(...)` or the like is consumed at once, so it cannot read a variable later.
     lazy = [node for node in lazy if not scope.calls(scope.parents[id(node)], *_CONSTRUCTORS, any, all, sum, min, max)]
     declared = [name for node in scope.nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names]
     return _free_reads(lazy) | set(declared)

@@ -1,8 +1,18 @@
 """Generated code that copies and freezes mutable values, many times as fast as `copy_value` and `freeze`.
 
-The states of a model have few *layouts*: trees of mutable objects, whose leaves are immutable values or containers of
-such values. For each layout, one function checks that a value has it and computes the canonical form, and another
-copies a value that has it. Values that share an object or hold a variable of the model have no layout.
+To *freeze* a value is to compute its *form*: the hashable key by which states are compared (`core/identity.py`). The
+general functions inspect each object anew. But the states of a model have few *layouts*: trees of mutable objects,
+whose leaves are immutable values or containers of such values. So two functions are written for each layout. For
+`State(me=1, clock=[0, 2])` they are, in outline:
+
+    def form(value):                                def copy(value):
+        if type(value) is not State: return None        v0, v1 = value.me, value.clock
+        v0, v1 = value.me, value.clock                  value_new = object.__new__(State)
+        if type(v1) is not list: return None            value_new.me, value_new.clock = v0, v1.copy()
+        return (<State>, names, v0, (<list>, *v1))      return value_new
+
+`<State>` is the `Shape` of the class. A value has no layout if it holds one object twice, or a variable of the model,
+such as a global table.
 """
 
 from __future__ import annotations
@@ -133,9 +143,13 @@ class _Generator:
         }  # fmt: skip
         self._names = (f"v{number}" for number in count())
         self._sizes = iter(sizes)
+        """The lengths of the flat containers in the first value with this layout, in the order of `_visit`."""
         self._checks: list[str] = []
+        """The statements of `form`."""
         self._copies: list[str] = []
+        """The statements of `copy`."""
         self._mutables: list[str] = []
+        """The names of the generated variables that hold mutable objects."""
         form, copy = self._visit(tree, "value")
         addresses = "{" + ", ".join(f"id({name})" for name in self._mutables) + "}"
         lines = [
@@ -157,6 +171,7 @@ class _Generator:
         self.layout = Layout(self._globals["form"], self._globals["copy"])
 
     def _constant(self, value: Any) -> str:
+        """Make `value` a global of the generated code, and return its name there."""
         self._globals[name := f"c{len(self._globals)}"] = value
         return name
 
@@ -206,10 +221,10 @@ class _Generator:
         """Write the statements that freeze a list, dict or set of immutable items; return the variable of its form."""
         items = {list: f"*{name}", dict: f"*flatten({name}.items())", set: f"frozenset({name})"}[kind]
         parts = f"referents({name})" if kind is dict else name
-        general = f"({shape}, {items}) if all_atomic(map(type, {parts})) else flat_form({name}, found)"
+        form_for_any_size = f"({shape}, {items}) if all_atomic(map(type, {parts})) else flat_form({name}, found)"
         size, form = next(self._sizes), f"{name}_form"
         if kind is set or not 0 < size <= MAX_UNROLLED:
-            self._checks.append(f"{form} = {general}")
+            self._checks.append(f"{form} = {form_for_any_size}")
             return form
         names = [next(self._names) for _ in range(2 * size if kind is dict else size)]
         are_atomic = " and ".join(f"type({part}) in atomic" for part in names)
@@ -217,7 +232,7 @@ class _Generator:
             f"if len({name}) == {size}:",
             f" {_unpacking(names, name, kind is dict)}",
             f" {form} = ({shape}, {', '.join(names)}) if {are_atomic} else flat_form({name}, found)",
-            f"else: {form} = {general}",
+            f"else: {form} = {form_for_any_size}",
         ]
         return form
 
@@ -227,6 +242,7 @@ class _Generator:
         for lines in (self._checks, self._copies):
             lines.append(_unpacking(names, source, is_dict))
         parts = [self._visit(tree, name) for tree, name in zip(trees, names, strict=True)]
+        # The parts of a dict are its keys and values in turn, so a colon follows every other one.
         copies = (copy + (": " if is_dict and index % 2 == 0 else ", ") for index, (_, copy) in enumerate(parts))
         return "".join(f"{form}, " for form, _ in parts), "".join(copies)
 

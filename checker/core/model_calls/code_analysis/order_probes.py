@@ -1,8 +1,13 @@
 """Functions that rewritten model code calls to record whether a call could see the iteration order of a set.
 
-`probe_insertion` puts them around every value whose order is used. They return what the original code would compute,
-and set bits in `seen.bits`. The order of a *loose* value was decided by that of a set: a dict, generator or `LooseList`
-that was filled from one, by code that does not otherwise depend on the order.
+Equal sets may iterate in different orders, so a model's result must not depend on that order. `probe_insertion` wraps
+each value whose order is used in a *probe*: `for d in pending` becomes `for d in ordered(pending)`. A probe returns
+what the original code would compute, and sets bits in `seen.bits`. If a call sets none, it need not be repeated with
+its sets in other orders.
+
+A *loose* value is a dict, generator or `LooseList` that was filled from a set, such as `{d: 0 for d in pending}`. It
+inherits the order of the set, which is harmless until that order is used in turn or the value is returned. Loose values
+are not tracked one by one: one bit says that some was made, and another that the order of a possible one was used.
 """
 
 from __future__ import annotations
@@ -21,8 +26,11 @@ from .effects import SET_METHODS
 from .reachable import is_library
 
 SET_ORDER, ADDRESS, LOOSE_MADE, OTHER_ORDER = 1, 2, 4, 8
-"""The bits: the order of a set was used; an address may have been used; a loose value was made; the order of a value
-was used that would be loose if there were one."""
+"""The bits of `seen.bits`.
+
+SET_ORDER: the order of a set was used. ADDRESS: the address of an object may have been used. LOOSE_MADE: a loose value
+was made. OTHER_ORDER: the order of a dict, a generator or another value that may be loose was used.
+"""
 
 
 class Observations:
@@ -49,6 +57,7 @@ OPAQUE_CALLS = UNORDERED_METHODS | {
 """The names of the library's functions and methods that do not depend on the order of their arguments' items."""
 
 _ordered_types: set[Any] = {tuple, list, deque, zip, enumerate, map, filter, reversed, *SCALAR_TYPES - {type}}
+"""The types whose order is their own, so that using it is harmless. `ordered` adds the subclasses that it meets."""
 _all_atomic = ATOMIC_TYPES.issuperset
 
 
@@ -101,6 +110,7 @@ def loose(value: Any) -> Any:
 def skippable(value: Any) -> Any:
     """Record that a loop over `value` shows its order if it is left early: a skipped item might raise an exception."""
     if type(value) not in _ordered_types:
+        # Let `ordered` compute the bits, but keep them aside until `left_early` is called.
         before, seen.bits = seen.bits, 0
         ordered(value)
         seen.bits_if_left_early |= seen.bits
@@ -191,6 +201,8 @@ def sort(items: Any, /, *, key: Any = None, reverse: bool = False) -> list[Any]:
     if len(result) > 1 and type(items) not in _ordered_types and (key or not _all_atomic(map(type, result))):
         ascending = result[::-1] if reverse else result
         keys = [*map(key, ascending)] if key else ascending
+        # If the keys increase strictly, every order of the input gives this result. So it does if only identical
+        # items tie.
         if not all(map(lt, keys, keys[1:])):
             pairs = zip(keys, keys[1:], ascending, ascending[1:], strict=False)
             if not all(low < high or is_identical(first, second) for low, high, first, second in pairs):

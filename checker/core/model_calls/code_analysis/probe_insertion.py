@@ -1,9 +1,18 @@
 """Compiles the functions of a model again, with `order_probes` wherever the order of a value can be seen.
 
+A *probe* is a function that returns its argument, and records if that is a set whose order is about to be used:
+
+    for d in pending: out.append(d)    becomes    for d in ordered(pending): out.append(d)
+    sorted(pending, key=rank)          becomes    sort(pending, key=ordered(rank))    # records only a tie
+
 Every iteration gets a probe: `for`, comprehensions, unpacking, `*`, and the arguments of library functions. The
 exceptions are those that provably hide the order: a comprehension without effects that builds a set or feeds `any`,
 `all` or `sum`, and a loop that `Effects.is_order_free` accepts. Leaving one of these early can still hide an
-exception, and is recorded. The probes are constants of the new code, so the model's modules do not change.
+exception, and is recorded. A dict or generator that is filled from a set inherits its order, and is called *loose*.
+
+There are three passes. `_ProbePlanner` reads the unchanged syntax tree, and lists the edits for each node.
+`_ApplyEdits` makes them. `_fill_constants` puts the probes into the compiled code as constants, so the model's modules
+need no new names.
 """
 
 from __future__ import annotations
@@ -55,6 +64,7 @@ def compile_with_probes(reachable: ReachableObjects, effects: Effects) -> list[t
         if id(source.module) not in compiled:
             tree = ast.fix_missing_locations(_ApplyEdits(edits).visit(source.module))
             compiled[id(source.module)] = [*nested_code(compile_quietly(tree, old.co_filename))]
+        # Find the function's new code among all the code of its module.
         place = old.co_qualname, old.co_firstlineno, old.co_freevars
         found = [c for c in compiled[id(source.module)] if (c.co_qualname, c.co_firstlineno, c.co_freevars) == place]
         if len(found) != 1:
@@ -138,34 +148,36 @@ class _ProbePlanner:
     def __init__(self, scope: Scope, effects: Effects) -> None:
         self.edits: dict[int, _Edit] = {id(node): [] for node in scope.nodes}
         self._scope, self._effects = scope, effects
-        self._consumers: dict[int, Any] = {}
-        """For a comprehension that is an argument: the probe that its consumer needs on each iterable, or None."""
-        self._free_loops: dict[int, Any] = {}
+        self._consumer_probes: dict[int, Any] = {}
+        """For a comprehension that is an argument: the probe for its iterables, which depends on the function that
+        consumes it. None means no probe, as in `set(x for x in items)`."""
+        self._free_loop_probes: dict[int, Any] = {}
         """The same for the loops whose order does not matter."""
         for node in scope.nodes:  # parents first
             self._plan(node)
 
     def _plan(self, node: ast.AST) -> None:
+        """Plan the probes for one node, if it iterates over a value, formats one, or compares identities."""
         scope = self._scope
         match node:
             case ast.Call():
                 self._plan_call(node)
             case ast.For():
-                if id(node) not in self._free_loops and self._effects.is_order_free(scope, node):
+                if id(node) not in self._free_loop_probes and self._effects.is_order_free(scope, node):
                     self._plan_free_loop(node)
-                self._probe(node.iter, self._free_loops.get(id(node), probes.ordered))
-                self._edit(node, _check_loop_target if not self._gives_tuples(node.iter) else _check_inner_targets)
+                self._probe(node.iter, self._free_loop_probes.get(id(node), probes.ordered))
+                self._edit(node, _probe_loop_target if not self._gives_tuples(node.iter) else _probe_inner_targets)
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
                 self._plan_comprehension(node)
             case ast.Assign(targets, value):
                 if any(isinstance(t, ast.Tuple | ast.List) or _is_slice(t) for t in targets):
                     self._probe(value, probes.ordered)
-                    self._edit(node, _check_assignment)
+                    self._edit(node, _probe_assignment)
             case ast.AugAssign(_, ast.Add(), value) | ast.YieldFrom(value):
                 self._probe(value, probes.ordered)
             case ast.Starred(value, ast.Load()) if not self.edits[id(value)]:
-                if isinstance(scope.parents[id(node)], ast.Set) or id(node) in self._consumers:
-                    self._consumers[id(value)] = None
+                if isinstance(scope.parents[id(node)], ast.Set) or id(node) in self._consumer_probes:
+                    self._consumer_probes[id(value)] = None
                 else:
                     self._probe(value, probes.ordered)
             case ast.AugAssign(target, ast.BitOr(), value):
@@ -173,6 +185,7 @@ class _ProbePlanner:
             case ast.FormattedValue(value) | ast.BinOp(_, ast.Mod(), value) | ast.AugAssign(_, ast.Mod(), value):
                 self._probe(value, probes.shown)
             case ast.Compare(left, operators, others) if any(isinstance(o, ast.Is | ast.IsNot) for o in operators):
+                # `is` may tell equal objects apart, except against a constant or a global, as in `x is None`.
                 if len(others) > 1 or not any(
                     isinstance(one, ast.Constant) or scope.resolve(one) is not UNKNOWN for one in (left, *others)
                 ):
@@ -189,7 +202,7 @@ class _ProbePlanner:
             if isinstance(node, ast.Return):
                 probe = probes.skippable_loose if fills else probes.skippable
                 self._edit(node, lambda new: ast.Return(_call(probes.left_early, new.value or ast.Constant(None))))
-        self._free_loops |= dict.fromkeys(map(id, walk(loop)), probe)
+        self._free_loop_probes |= dict.fromkeys(map(id, walk(loop)), probe)
 
     def _plan_call(self, node: ast.Call) -> None:
         call = _CallSite.describe(self._scope, node)
@@ -201,10 +214,10 @@ class _ProbePlanner:
         scope, node, only = self._scope, call.node, call.only_argument
         keys = [keyword.value for keyword in node.keywords if keyword.arg in ("key", None)]  # None stands for `**`
         if scope.calls(node, set, frozenset) or (call.function is UNKNOWN and call.name in self._unordered_methods()):
-            self._consumers |= dict.fromkeys(map(id, node.args))
+            self._consumer_probes |= dict.fromkeys(map(id, node.args))
         elif scope.calls(node, any, all, sum) and isinstance(only, Comprehension) and not node.keywords:
             is_rounded = call.function is sum and not self._effects.has_exact_sums
-            self._consumers[id(only)] = probes.ordered if is_rounded else None
+            self._consumer_probes[id(only)] = probes.ordered if is_rounded else None
         elif scope.calls(node, sorted, min, max) and only and self._shows_only_ties(keys):
             replacement = {"sorted": probes.sort, "min": probes.minimum, "max": probes.maximum}[call.name]
             self._edit(node.func, lambda _: _constant(replacement))
@@ -275,24 +288,33 @@ class _ProbePlanner:
         return self._probe(source, probes.ordered)
 
     def _plan_comprehension(self, node: Comprehension) -> None:
+        """Choose the probe for the iterables of a comprehension, by what becomes of its items.
+
+        A set hides their order and needs none. A list shows it. A dict or a generator only passes it on, and is loose.
+        The function that consumes the result may override this, and a comprehension with effects always shows it.
+        """
         default = {ast.SetComp: None, ast.ListComp: probes.ordered}.get(type(node), probes.loose)
-        probe = default if isinstance(node, ast.DictComp) else self._consumers.get(id(node), default)
+        probe = default if isinstance(node, ast.DictComp) else self._consumer_probes.get(id(node), default)
         if isinstance(node, ast.ListComp) and probe is probes.ordered and self._is_only_iterated(node):
             probe = probes.loose
             self._edit(node, lambda new: _call(probes.LooseList, new))
-        first = node.generators[0].iter  # it is evaluated once, before the loop
-        parts = [part for child in ast.iter_child_nodes(node) for part in _children(child) if part is not first]
-        if not self._effects.may_ignore_order or any(self._effects.occur_in(self._scope, part) for part in parts):
+        first_iterable = node.generators[0].iter  # it is evaluated once, before the loop
+        repeated_parts = [
+            part for child in ast.iter_child_nodes(node) for part in _children(child) if part is not first_iterable
+        ]
+        if not self._effects.may_ignore_order or any(
+            self._effects.occur_in(self._scope, part) for part in repeated_parts
+        ):
             probe = probes.ordered
         call = self._scope.parents[id(node)]
         if probe is None and isinstance(node, ast.GeneratorExp) and self._scope.calls(call, any, all):
             probe = self._plan_short_circuit(call, node)
         for clause in node.generators:
             self._probe(clause.iter, probe)
-        tuples = [self._gives_tuples(clause.iter) for clause in node.generators]
-        if isinstance(node, ast.DictComp) and probe is probes.loose and not _has_distinct_keys(node, tuples[0]):
+        gives_tuples = [self._gives_tuples(clause.iter) for clause in node.generators]
+        if isinstance(node, ast.DictComp) and probe is probes.loose and not _has_distinct_keys(node, gives_tuples[0]):
             self._edit(node, _collect_pairs)
-        self._edit(node, lambda new: _check_clause_targets(new, tuples))
+        self._edit(node, lambda new: _probe_clause_targets(new, gives_tuples))
 
     def _plan_short_circuit(self, call: ast.AST, generator: ast.GeneratorExp) -> Any:
         """Plan what follows if this call of `any` or `all` stops early, and return the probe for the iterables.
@@ -300,16 +322,16 @@ class _ProbePlanner:
         A simple generator is then evaluated on all its items, which costs less than to repeat the model's call.
         """
         is_simple = len(generator.generators) == 1 and all(map(self._is_simple, [*walk(generator)][1:]))
-        after = _call(probes.left_early)
+        on_early_stop = _call(probes.left_early)
         if is_simple:
             copy = deepcopy(generator)
             copy.generators[0].iter = _call(probes.if_set, copy.generators[0].iter)
-            after = ast.Compare(ast.ListComp(copy.elt, copy.generators), [ast.IsNot()], [ast.Constant(None)])
-        # `after` is always true, and is evaluated only if the call has stopped early.
+            on_early_stop = ast.Compare(ast.ListComp(copy.elt, copy.generators), [ast.IsNot()], [ast.Constant(None)])
+        # `on_early_stop` is always true, and is evaluated only if the call has stopped early.
         if self._scope.calls(call, any):
-            self._edit(call, lambda new: ast.BoolOp(ast.And(), [new, after]))
+            self._edit(call, lambda new: ast.BoolOp(ast.And(), [new, on_early_stop]))
         else:
-            self._edit(call, lambda new: ast.BoolOp(ast.Or(), [new, ast.UnaryOp(ast.Not(), after)]))
+            self._edit(call, lambda new: ast.BoolOp(ast.Or(), [new, ast.UnaryOp(ast.Not(), on_early_stop)]))
         return None if is_simple else probes.skippable
 
     def _is_simple(self, node: ast.AST) -> bool:
@@ -330,6 +352,7 @@ class _ProbePlanner:
         name = next(name for name, bindings in scope.bindings.items() if statement in bindings)
         uses = [n for n in scope.nodes if isinstance(n, ast.Name) and n.id == name and isinstance(n.ctx, ast.Load)]
         is_local = not any(isinstance(n, ast.Global | ast.Nonlocal) for n in scope.nodes)
+        # The allowed uses are `for x in name`, `if name`, `not name`, and calls such as `len(name)`.
         parents = [(use, scope.parents[id(use)]) for use in uses]
         return (
             scope.bindings[name] == [statement]
@@ -350,6 +373,7 @@ class _ProbePlanner:
         )
 
     def _probe_all(self, arguments: list[ast.expr], probe: Any) -> None:
+        """Put `probe` around each argument of a call; for `*values`, it covers the items too."""
         for argument in arguments:
             if not isinstance(argument, ast.Starred):
                 self._probe(argument, probe)
@@ -362,7 +386,7 @@ class _ProbePlanner:
             return
         if probe in (probes.ordered, probes.loose, probes.skippable) and not always:
             if probe is probes.ordered and isinstance(node, ast.GeneratorExp):
-                self._consumers[id(node)] = probe
+                self._consumer_probes[id(node)] = probe
                 return
             is_sequence = isinstance(node, ast.Tuple | ast.List | ast.ListComp | ast.Lambda) or _is_slice(node)
             if is_sequence or self._scope.calls(node, range, zip, enumerate, map, sorted, tuple, list, len):
@@ -407,6 +431,7 @@ def _has_distinct_keys(node: ast.DictComp, gives_tuples: bool) -> bool:
 
 
 def _collect_pairs(node: ast.DictComp) -> ast.expr:
+    """Turn a dict comprehension into a probe on its pairs: if two have one key, their order decides which stays."""
     pairs = ast.ListComp(ast.Tuple([node.key, node.value], ast.Load()), node.generators)
     return _call(probes.build_dict_from_loose, ast.copy_location(pairs, node))
 
@@ -428,6 +453,7 @@ def _split_target(target: ast.expr, unpackings: list[Unpacking]) -> ast.expr:
 
 
 def _split_inner_targets(target: ast.expr, unpackings: list[Unpacking]) -> ast.expr:
+    """Like `_split_target`, but keep the outermost tuple: its value is a tuple for certain, or has a probe already."""
     if not isinstance(target, ast.Tuple | ast.List):
         return target
     before = len(unpackings)
@@ -441,7 +467,7 @@ def _assignments(unpackings: list[Unpacking], where: ast.AST) -> Iterator[ast.st
     return (ast.copy_location(ast.Assign([target], value), where) for target, value in unpackings)
 
 
-def _check_loop_target(loop: ast.For, split: Any = _split_target) -> ast.For:
+def _probe_loop_target(loop: ast.For, split: Any = _split_target) -> ast.For:
     """Turn `for a, b in items` into `for item in items: a, b = ordered(item)`: an item may be a set."""
     unpackings: list[Unpacking] = []
     loop.target = split(loop.target, unpackings)
@@ -449,18 +475,18 @@ def _check_loop_target(loop: ast.For, split: Any = _split_target) -> ast.For:
     return loop
 
 
-def _check_inner_targets(loop: ast.For) -> ast.For:
-    return _check_loop_target(loop, _split_inner_targets)
+def _probe_inner_targets(loop: ast.For) -> ast.For:
+    return _probe_loop_target(loop, _split_inner_targets)
 
 
-def _check_assignment(node: ast.Assign) -> list[ast.stmt]:
+def _probe_assignment(node: ast.Assign) -> list[ast.stmt]:
     """Turn `a, (b, c) = value` into `a, item = value; b, c = ordered(item)`."""
     unpackings: list[Unpacking] = []
     node.targets = [_split_inner_targets(target, unpackings) for target in node.targets]
     return [node, *_assignments(unpackings, node)]
 
 
-def _check_clause_targets(node: Comprehension, gives_tuples: list[bool]) -> Comprehension:
+def _probe_clause_targets(node: Comprehension, gives_tuples: list[bool]) -> Comprehension:
     """Turn the clause `for a, b in items` into `for item in items for a, b in [ordered(item)]`."""
     clauses = []
     for clause, is_tuple in zip(node.generators, gives_tuples, strict=True):

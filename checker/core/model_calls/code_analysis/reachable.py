@@ -1,5 +1,10 @@
 """Finds all code and data that a model can reach, and refuses whatever is not known to be deterministic.
 
+The search starts at the model object, much as a garbage collector would. An object leads to its class, attributes and
+items; a class to its bases and members; a function to its closure, its defaults and the globals that its bytecode
+loads. The search stops at the *library*: Python's built-ins and the `PURE_MODULES`, which are trusted unread. For each
+other function it finds the syntax tree, which `effects` and `probe_insertion` then read.
+
 Anything that is not listed here is refused: `random`, `time`, `id`, files, iterators in variables, extension modules,
 and code whose source is missing. Such a model is not wrong; its calls are only repeated to test it.
 """
@@ -95,8 +100,10 @@ class ReachableObjects:
         self.caches: list[Any] = []
         """The functions under `functools.cache` or `lru_cache`."""
         self._names: set[str] = set()
+        """The globals and attributes that the functions found so far mention."""
         self._modules: list[ModuleType] = []
         self._files: dict[int, tuple[ast.Module, list[CodeType]]] = {}
+        """For each module, by the address of its globals: its syntax tree, and all code that this compiles to."""
         seen: dict[int, Any] = {}
         stack: list[Any] = [model]
         while stack:
@@ -133,17 +140,19 @@ class ReachableObjects:
                 if kind is BuiltinFunctionType and value.__name__ in IMPURE_BUILTINS:
                     raise NotAnalysable(value.__name__)
                 self.library.append(value)
-            elif kind is BuiltinFunctionType or not _is_python_module(module_name(value)):
+            elif kind is BuiltinFunctionType or not _may_be_model_module(module_name(value)):
                 raise NotAnalysable(value.__name__)
             elif isinstance(value, type):
                 yield from self._visit_class(value)
             else:
                 self._modules.append(value)
                 self.namespaces[id(vars(value))] = vars(value)
+        # Annotations, field descriptions, fractions and the field accessors of named tuples are taken for constants.
         elif kind.__module__ not in ("typing", "dataclasses", "fractions") and kind.__name__ != "_tuplegetter":
             yield from self._visit_object(value)
 
     def _visit_object(self, value: Any) -> Iterator[Any]:
+        """Visit an instance. One of a library class is refused unless that is a plain container or has no state."""
         kind = type(value)
         plain_bases = (*_LIBRARY_CONTAINERS, *_CONSTANT_TYPES, float)
         for base in kind.__mro__:
@@ -191,7 +200,7 @@ class ReachableObjects:
             return
         if code.co_qualname.startswith("__create_fn__"):  # a method that `dataclass` has written
             return
-        if not _is_python_module(module_name(function)):
+        if not _may_be_model_module(module_name(function)):
             raise NotAnalysable(function.__name__)
         self.functions.append(self._find_source(function))
         self.namespaces |= {id(namespace): namespace, id(vars(function)): vars(function)}
@@ -201,6 +210,7 @@ class ReachableObjects:
                 name = instruction.argval
                 if instruction.opname in ("IMPORT_NAME", "LOAD_BUILD_CLASS"):
                     raise NotAnalysable(f"an import or a class inside {function.__name__}")
+                # `hash` is refused elsewhere, since it may show an address; a `__hash__` method needs it.
                 is_allowed = name in _LABEL_GLOBALS or (name, code.co_name) == ("hash", "__hash__")
                 if instruction.opname == "LOAD_GLOBAL" and not is_allowed:
                     yield namespace.get(name, function.__builtins__.get(name))  # type: ignore[attr-defined]
@@ -228,6 +238,7 @@ _LABEL_GLOBALS = ("__marks__", "__type__", "__mutable__", "__error__")
 
 
 def _definitions(tree: ast.Module) -> list[Definition]:
+    """Return the functions and lambdas of a module. The list is cached as an attribute of the tree."""
     if not hasattr(tree, "definitions"):
         vars(tree)["definitions"] = [node for node in ast.walk(tree) if isinstance(node, Definition)]
     return vars(tree)["definitions"]  # type: ignore[no-any-return]
@@ -258,7 +269,8 @@ def is_library(value: Any) -> bool:
     return is_builtin or name in PURE_MODULES or name.startswith("namedtuple_")
 
 
-def _is_python_module(name: str) -> bool:
+def _may_be_model_module(name: str) -> bool:
+    """Return whether a module may hold code of the model: it belongs neither to Python nor to the checker."""
     return name.partition(".")[0] not in sys.stdlib_module_names and not name.startswith("precede.checker")
 
 

@@ -1,8 +1,15 @@
 """Calls a user's model once instead of repeating the call, where its code shows that a repetition would find nothing.
 
-That needs three facts. The code reaches nothing nondeterministic (`reachable`, `effects`). No variable of the model has
-changed, which is compared after every call. And the call has not seen the order of a set (`order_probes`). The last is
-known only afterwards, so the caller repeats a call that `may_depend_on_sets`.
+A *full check* repeats each call, to find a model that is not a pure function. One call is enough if three facts hold:
+
+1. The code reaches nothing nondeterministic. That is decided once (`reachable`, `effects`).
+2. No *variable* of the model has changed: no global, attribute or other object that outlives a call. They are compared
+   with saved copies after every call.
+3. The call has not seen the iteration order of a set. The model runs with *probes* in its code, which record that
+   (`order_probes`). It is known only afterwards, so the caller repeats a call that `may_depend_on_sets`.
+
+As in `snapshots`, the model gets copies of its mutable arguments, and its results are copied to *snapshots*, which it
+cannot reach. `layouts` makes these copies fast, and computes their *forms*: the keys by which states are compared.
 """
 
 from __future__ import annotations
@@ -101,7 +108,8 @@ class SingleCaller:
         weakref.finalize(self, self._patch.remove)
         versions = (version for function, code in codes for version in (function.__code__, code))
         self._replaced_code = {inner for version in versions for inner in nested_code(version)}
-        self._held_code = 0
+        self._held_code_count = 0
+        """The size of `held_code` when it was last checked for functions whose code the patch replaces."""
         has_sentinel = any(type(value) is object for _, value in pure.variables.values())
         self._hashable_is_safe = not has_sentinel and all(map(_hashes_all_parts, value_classes))
         """Whether a hashable result needs no snapshot. It can still hold an iterator or a closure, but nothing can
@@ -129,6 +137,7 @@ class SingleCaller:
         if Patch.applied is not self._patch:
             self._patch.apply()
         seen.bits = seen.bits_if_left_early = 0
+        # Copy the arguments, unless all are known to be immutable. `joint` takes one tuple of all states.
         for value in arguments:
             if id(value) not in self._immutable and type(value) is not Message:
                 arguments = (self._copy_each(*arguments),) if method == "joint" else self._copy_each(arguments)
@@ -142,17 +151,19 @@ class SingleCaller:
             raise VariableChanged
         if self._caches and [*map(len, self._caches)] != self._cache_sizes:
             self._require_immutable_cached_results()
-        if len(held_code) != self._held_code:  # a function in a state would have two versions
+        # A state may hold a lambda or inner function. With and without probes, equal states would then differ.
+        if len(held_code) != self._held_code_count:
             if not self._replaced_code.isdisjoint(held_code):
                 raise VariableChanged
-            self._held_code = len(held_code)
+            self._held_code_count = len(held_code)
         return result
 
     def _require_immutable_cached_results(self) -> None:
         """Raise VariableChanged if a cache has a new result that later calls could change."""
         for table, size in zip(self._caches, self._cache_sizes, strict=True):
-            new = islice(reversed(table.values()), len(table) - size if len(table) >= size else None)
-            if not all(is_plain(result) or not count_changeable(result).mutable for result in new):
+            # New entries are at the end of the table. One that has shrunk was cleared, so all its entries are new.
+            new_results = islice(reversed(table.values()), len(table) - size if len(table) >= size else None)
+            if not all(is_plain(result) or not count_changeable(result).mutable for result in new_results):
                 raise VariableChanged
         self._cache_sizes = [*map(len, self._caches)]
 
@@ -198,6 +209,7 @@ class SingleCaller:
         return copier(value)
 
     def _snapshot_result(self, method: str, result: Any) -> Any:
+        """Like `PureModel.snapshot_result`, with a shortcut for a single immutable step."""
         if method in STEP_METHODS:
             if (type(result) is list or type(result) is tuple) and len(result) == 1 and type(result[0]) is Step:
                 result = result[0]
@@ -217,8 +229,9 @@ class SingleCaller:
                 ordered(part)
             return self._pure.snapshot_step(method, step)
         state, packets, delivered, depends_on, name = step
-        is_normal = type(packets) is tuple and type(delivered) is tuple
-        if not is_normal:
+        has_tuples = type(packets) is tuple and type(delivered) is tuple
+        if not has_tuples:
+            # Any other iterable is about to be listed, which uses its order. A delivered set is atomic, and has none.
             if type(packets) not in (list, tuple) or type(delivered) not in (list, tuple):
                 ordered(packets)
                 ordered(() if isinstance(delivered, set | frozenset) else delivered)
@@ -230,12 +243,13 @@ class SingleCaller:
             for packet in packets:
                 freeze(packet, mutables)
             if not mutables:
-                return step if is_normal else _new_tuple(Step, (state, packets, delivered, depends_on, name))
+                return step if has_tuples else _new_tuple(Step, (state, packets, delivered, depends_on, name))
         if packets:
             packets = tuple([self._snapshot(method, packet, "packet") for packet in packets])
         return _new_tuple(Step, (self._snapshot(method, state, "state", is_only), packets, delivered, depends_on, name))
 
     def _snapshot(self, method: str, value: Any, name: str, is_unreachable: bool = False) -> Any:
+        """Return a snapshot of a state or packet, and tell `freeze` its form. An unreachable value needs no copy."""
         if (match := self._layouts.match(value)) is None:
             return value if is_plain(value) else self._pure.snapshot(method, value, name)
         self._pure.is_mutable = True
