@@ -3,6 +3,14 @@
 A strategy pairs a theory with its sampling and its invariant search. A direct model has no buffers, relays or signals.
 A theory is a set of axioms and verification conditions; an encoding is the model translated into formulas. Signals are
 control messages. A candidate is a guessed conjunct of the invariant; a hint is a candidate from the user.
+
+The strategies that apply are tried in this order:
+
+- `GhostCounterStrategy`, if signals wait, carry vectors or pass a token;
+- `DeltaStrategy`, if copies carry only differences from the previous copy of their FIFO channel;
+- `EventClockStrategy`, if a clock also advances at deliveries;
+- the general one: `NetworkStrategy` for a model that is not direct, else `WeakOrderStrategy` or
+  `CausalPastStrategy`.
 """
 
 from __future__ import annotations

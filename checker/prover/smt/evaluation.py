@@ -1,8 +1,11 @@
 """Evaluates terms in one finite interpretation, by compiling them to Python closures.
 
-To evaluate a quantifier, candidate values for its variables are read from equations and from the interpretation's
-tables, as in a database join, instead of trying all combinations. An interpretation has a table of values for each
-function. In the closures, w is one, and v is a variable assignment.
+An interpretation has a table of values for each function, as in one sampled state of a model. A compiled term is a
+function `lambda w, v: ...` of an interpretation w (a "world") and of the values v of its variables.
+
+To evaluate a quantifier with many variables, candidate values are read from equations and tables, as in a database
+join, instead of trying all combinations. In "exists k, t, d: LOG(k, t) and d = ME", the equation gives d, and the
+true rows of the table of LOG give k and t. `_plan_search` chooses these steps, and each `Finder` carries out one.
 """
 
 from __future__ import annotations
@@ -147,9 +150,11 @@ def compile_term(term: Term) -> Compiled:
         group, process = parts
         return lambda w, v: bool(group(w, v) >> (process(w, v) - 1) & 1)  # see `to_bitmask`
     if data == smt.PROCESS_OF:
+        # A number that is no process's stands for an arbitrary process: here, process 1.
         return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
     if op == "apply":
         if len(parts) > 1 and all(a.op == "var" for a in term.args):
+            # The arguments are all variables, so the key of the table can be read from v in one call.
             key = operator.itemgetter(*term.args)
             return lambda w, v: w.tables.get(data, _EMPTY).get(key(v), 0)
         return lambda w, v: w.tables.get(data, _EMPTY).get(tuple([p(w, v) for p in parts]), 0)

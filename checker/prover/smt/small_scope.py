@@ -176,6 +176,7 @@ class SmallScope:
             choices = (dict(zip(bound, x, strict=True)) for x in product(*(self.domains[x.sort] for x in bound)))
             instances = (self._encode(body, values | choice).get(True, FALSE_LITERAL) for choice in choices)
             return _boolean_cases(self._or_gate(instances))
+        # Split by the values of the arguments: under the literals that select them, the term has its value there.
         options = [([a[x] for a, x in zip(args, at, strict=True)], self._encode_at(term, at)) for at in product(*args)]
         if len(options) == 1:
             ((_, cases),) = options
@@ -185,10 +186,12 @@ class SmallScope:
     def _encode_at(self, term: Term, at: tuple[int, ...]) -> Cases:
         """Encode the term's outermost operator at the concrete arguments `at`, expanding quantifiers over the scope."""
         if term.data == smt.PROCESS_OF:
+            # The process whose rank is the argument.
             ranks = {p: self._encode_free(smt.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
             return self._last_true(PROCESS, ranks)
         if term.op == "apply":
             return self._encode_free(term.data, at)
+        # The cases left are arithmetic or a comparison, and then `exists`, `sum` and `greatest`.
         if term.data is None:
             function: Any = OPERATORS[term.op]
             return {function(*at): TRUE_LITERAL}
@@ -216,6 +219,7 @@ class SmallScope:
 
 
 def _boolean_cases(literal: int) -> Cases:
+    """Return the cases of a formula with this literal: one if it is constant, and else two."""
     return {literal == TRUE_LITERAL: TRUE_LITERAL} if abs(literal) == 1 else {True: literal, False: -literal}
 
 

@@ -42,6 +42,7 @@ def _maximum_axioms(greatest: Term) -> Iterator[Term]:
     is_greatest = terms.and_(terms.le(number, maximum), terms.substitute(body, {number: maximum}))
     for case in body.args if body.op == "or" else (body,):
         bound, test = terms.open_binder(case) if case.op == "exists" else ((), case)
+        # Only if an equation `number = f(k)` gives the item; `forall` then puts f(k) in place of the number.
         if terms.solve([number], test)[0]:
             yield terms.forall([number, *maximum.args, *bound], terms.implies(test, is_greatest))
 
@@ -109,6 +110,10 @@ class Script:
         return self._names[key]
 
     def _define_binder(self, name: str, op: str, binder: terms.Binder) -> str:
+        """Define `exists` as a macro, or `greatest` by an axiom: if a number satisfies the body, the maximum does too.
+
+        The maximum is also at least that number.
+        """
         params, bound = (" ".join(f"({v.data} {v.sort})" for v in part) for part in (binder.params, binder.bound))
         body = self.render(binder.body, (*binder.params, *binder.bound))
         if op == "exists":

@@ -2,6 +2,11 @@
 
 Terms are hash-consed: equal terms are one object, so `is` compares them. A *group* is a set of processes as one
 value, so that it can be a key. In a finite interpretation it is an integer whose bit p - 1 says if p is a member.
+
+For example, with V = Symbol("V", (PROCESS,), INT) and k = variable("k", PROCESS), `forall([k], le(ZERO, V(k)))` says
+that no item of V is negative. There are few operators: `forall`, `implies` and `lt` are built from `not`, `exists`,
+`and` and `<=`. Processes are a sort of their own, and RANK gives their numbers. `substitute` replaces variables, and
+`expand` replaces functions, which is how a formula is carried over to the state after a step.
 """
 
 from __future__ import annotations
@@ -192,9 +197,10 @@ def eq(a: Term, b: Term) -> Term:
     if a is b or a.op == b.op == "const":
         return constant(a is b)
     if a.sort == INT:
-        (x, i), (y, j) = split_offset(a), split_offset(b)
+        (x, i), (y, j) = split_offset(a), split_offset(b)  # a is x + i, and b is y + j
         if x is y:
             return constant(i == j)
+        # An equation between numbers of processes becomes one between the processes, which `solve` can use.
         if i == j and x.data == y.data == RANK:
             return eq(x.args[0], y.args[0])
         for rank, other, number in ((x, y, j - i), (y, x, i - j)):
@@ -249,6 +255,7 @@ def solve(unknowns: Sequence[Term], formula: Term) -> tuple[dict[Term, Term], Te
 
 def make_binder(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
     """Build a quantifier, a maximum, a sum or a group, without simplifying it."""
+    # The variables get standard names, so that quantifiers that differ only in their names share one Binder.
     outer = tuple(v for v in body.free if v not in bound)
     names = {v: variable(f"b{i}", v.sort) for i, v in enumerate((*outer, *bound))}
     binder = Binder(tuple(names[v] for v in outer), tuple(names[v] for v in bound), substitute(body, names))
@@ -335,6 +342,7 @@ def expand(term: Term, definitions: Definitions) -> Term:
         if t not in done:
             args = [visit(a) for a in t.args]
             if isinstance(t.data, Binder):
+                # Expand the body of each quantifier once, with placeholders for its arguments.
                 if (t.op, t.data) not in binders:
                     params = [fresh(a.sort) for a in args]
                     bound, body = open_binder(with_args(t, params))

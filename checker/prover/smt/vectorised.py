@@ -1,5 +1,11 @@
-"""Evaluates SMT terms with NumPy, in many finite interpretations and for many variable assignments at once. An
-interpretation gives each uninterpreted function a table of values, as in one sampled state of a model."""
+"""Evaluates SMT terms with NumPy, in many finite interpretations and for many variable assignments at once.
+
+An interpretation gives each uninterpreted function a table of values, as in one sampled state of a model. The work
+is done on *rows*, as in a database query: a row is one interpretation with a value for each variable, and a term
+evaluates to an array with one value per row. To find all k and t with LOG(k, t), `find_assignments` starts with one
+row per interpretation, and repeats each for every k, and then for every t. After each variable it drops the rows
+that already fail a part of the test, so that their number stays small.
+"""
 
 from __future__ import annotations
 
@@ -30,10 +36,11 @@ class Assignments(NamedTuple):
 
 
 def _hash_rows(columns: Sequence[Any]) -> Any:
-    found = np.zeros(len(columns[0]), np.int64)
+    """Combine the columns into one 64-bit hash per row. Rows with equal hashes are treated as equal."""
+    hashes = np.zeros(len(columns[0]), np.int64)
     for column in columns:
-        found = found * 0x5851F42D4C957F2D + column
-    return found
+        hashes = hashes * 0x5851F42D4C957F2D + column
+    return hashes
 
 
 class InterpretationBatch:
@@ -48,7 +55,7 @@ class InterpretationBatch:
     ) -> Assignments:
         """Extend each of the `assignments`, or each interpretation, by all values of `bound` that satisfy `test`."""
         assignments, untested = assignments or Assignments(np.arange(len(self.tables)), {}), list(smt.conjuncts(test))
-        for x in (None, *bound):
+        for x in (None, *bound):  # the round with None applies the tests that need no new variable
             if x is not None:
                 count, domain = len(assignments.interpretation), self.domains[x.sort]
                 assignments = assignments.select(np.repeat(np.arange(count), len(domain)))
@@ -97,6 +104,8 @@ class InterpretationBatch:
         `args` fill only those positions, and the result says whether a predicate is true for some choice of the others.
         """
         if (symbol, axes) not in self._lookup_tables:
+            # One row (interpretation, *arguments, value) for each nonzero value. A row of zeros keeps the table from
+            # being empty.
             rows = [(i, *at, x) for i, one in enumerate(self.tables) for at, x in one.get(symbol, {}).items() if x]
             table = np.array(rows or [(0,) * (len(symbol.takes) + 2)], float).clip(-(2**53), 2**53)
             index, *columns, values = table.astype(np.int64).T
@@ -104,6 +113,7 @@ class InterpretationBatch:
             keys, first = np.unique(_hash_rows([index, *columns]), return_index=True)
             self._lookup_tables[symbol, axes] = keys, values[first].astype(bool if symbol.sort == BOOL else np.int64)
         (keys, values), queries = self._lookup_tables[symbol, axes], _hash_rows([interpretation, *args])
+        # Leaving out the last key keeps each position within the table.
         at = np.searchsorted(keys[:-1], queries)
         if symbol.sort == PROCESS and args:  # a missing process defaults to the argument, as in `shapes.to_cells`
             return np.where((keys[at] == queries) & (values[at] > 0), values[at], args[0])
@@ -113,6 +123,7 @@ class InterpretationBatch:
         """Evaluate an existential quantifier in each row, searching once for each distinct tuple of arguments."""
         _, first, inverse = np.unique(_hash_rows([interpretation, *args]), return_index=True, return_inverse=True)
         distinct = Assignments(interpretation, dict(zip(binder.params, args, strict=True))).select(first)
+        # An extra variable carries each row's index through the search, to tell which rows have a witness.
         row = smt.fresh(INT)
         distinct.variables[row], found = np.arange(len(first)), np.zeros(len(first), bool)
         found[self.find_assignments(binder.bound, binder.body, distinct).variables[row]] = True

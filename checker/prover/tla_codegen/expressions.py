@@ -103,7 +103,11 @@ def format_offset(text: str, offset: int) -> str:
 
 
 def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: Any) -> str:
-    """Format the function application `read` as an access to the TLA+ value `text` with this path and shape."""
+    """Format the function application `read` as an access to the TLA+ value `text` with this path and shape.
+
+    It descends through the shape, and adds one selector to `text` at each level. `args` yields the formatted
+    arguments of `read`; a vector takes one as its index, and a collection takes those of its key.
+    """
     if isinstance(shape, Scalar):
         return format_offset(text, -shape.offset)
     if isinstance(shape, Vector):
@@ -222,7 +226,10 @@ def is_unchanged(shape: Shape, path: str, after: Sequence[Cell]) -> bool:
 
 class DefinitionWriter:
     """Formats one definition. `roots` has each stored value's expression and shape by path, `free_names` the free
-    variables' expressions, and `dests` the message's destinations. Bound names avoid the `reserved` ones."""
+    variables' expressions, and `dests` the message's destinations. Bound names avoid the `reserved` ones.
+
+    Each `_format_...` method returns TLA+ text. Its argument `names` has the text of every variable in scope.
+    """
 
     def __init__(
         self, roots: Mapping[str, tuple[str, Shape]], free_names: Names, dests: str, reserved: Container[str]
@@ -248,6 +255,7 @@ class DefinitionWriter:
         return lay_out(f"{head} ==", body, by="    ")
 
     def _name_variables(self, bound: Sequence[Term], names: Names) -> dict[Term, str]:
+        """Return `names` with an unused name for each bound variable, such as k, d, q, r, k1 for processes."""
         names = dict(names)
         for x in bound:
             options = (letter + str(i or "") for i in count() for letter in LETTERS[x.sort])
@@ -281,6 +289,7 @@ class DefinitionWriter:
         return self._format_collection(value, names)
 
     def _format_collection(self, value: SymCollection, names: Names) -> str:
+        """Format a collection as a sequence, a set (also a dict, as pairs), or for a vector a function of processes."""
         if is_defaultdict(value):
             value = _drop_defaults(value)
         if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
@@ -318,6 +327,7 @@ class DefinitionWriter:
         in_queue = smt.Symbol(branch.ahead.name.removesuffix(".ahead"), sorts, BOOL)(*branch.bound)
         if tests := [part for part in smt.conjuncts(branch.test) if part is not in_queue]:
             queue = lay_out(f"SelectSeq({queue}, LAMBDA item_ :", self._format_term(smt.and_(*tests), names), tail=")")
+        # If the item is the stored entry itself, the queue needs no mapping.
         stored = arbitrary_value(shape, in_queue.data.name).branches[0]
         item = self._format_value(branch.item, names)
         renamed = {x: names[y] for x, y in zip(stored.bound, branch.bound, strict=True)}
@@ -335,6 +345,7 @@ class DefinitionWriter:
         return text, shape
 
     def _format_set(self, branch: Branch, names: Names) -> str:
+        """Format a branch as a set: filter the domain of its variables by the test, and map the result to the item."""
         bound, names = branch.bound, self._name_variables(branch.bound, names)
         test, item = self._format_term(branch.test, names), self._format_value(branch.item, names)
         if not bound:
@@ -400,10 +411,11 @@ class DefinitionWriter:
         if op in ("max", "min"):
             return enclose(f"{op.title()}(", join_with(",", parts), ")")
         if op == "+" and args[1].op == "const":
-            return format_offset(parts[0], args[1].data)[1:-1]
+            return format_offset(parts[0], args[1].data)[1:-1]  # without the parentheses
         return enclose("~", parts[0], "") if op == "not" else join_with(f" {INFIX.get(op, op)}", parts)
 
     def _format_quantifier(self, term: Term, names: Names) -> str:
+        """Format a term that binds variables: a maximum, a set of processes, a sum, `exists`, or its negation."""
         if term.op == "greatest":
             numbers = SymCollection(set, tuple(Branch(*case) for case in smt.maximum_candidates(term)))
             return enclose("Greatest(", self._format_value(numbers, names), ")")
@@ -411,8 +423,10 @@ class DefinitionWriter:
         if term.op == "group":
             return self._format_set(Branch(bound, body, bound[0]), names)
         if term.op == "sum":
+            # Each summand is paired with its variables, so that the set keeps equal summands apart.
             summands = Branch(bound, smt.TRUE, SymTuple(tuple, (body, *bound)))
             return enclose("Sum(", self._format_set(summands, names), ")")
+        # "Some key is in S" is written as "S is not empty".
         if body.op == "apply" and body.args == bound and body.data.name in self.roots:
             text, shape = self.roots[body.data.name]
             if isinstance(shape, Entries):
@@ -421,11 +435,13 @@ class DefinitionWriter:
         ranges = ", ".join(f"{names[x]} \\in {DOMAINS[x.sort]}" for x in bound)
         if term.op == "exists":
             return lay_out(f"\\E {ranges} :", self._format_term(body, names))
+        # "not exists x: A and B" is written as "for all x: A => not B".
         *premises, last = smt.conjuncts(body)
         sides = [*([smt.and_(*premises)] if premises else []), smt.not_(last)]
         return lay_out(f"\\A {ranges} :", join_with(" =>", [self._format_operand(x, names, True) for x in sides]))
 
     def _format_application(self, term: Term, args: list[str]) -> str:
+        """Format a built-in function, or else a read of a stored value. `args` are the formatted arguments."""
         if term is smt.FIRST_PROCESS or term.data == smt.PROCESS_OF:
             return f"Numbered({args[0]})" if args else "1"
         if term is smt.PROCESS_COUNT or term.data == smt.RANK:
@@ -457,6 +473,7 @@ def _drop_defaults(mapping: SymCollection) -> SymCollection:
 
 
 def _sorts_as_in_python(value: Value) -> bool:
+    """Return whether the value consists only of scalars, plain tuples and vectors."""
     if isinstance(value, SymCollection):
         return value.vector and _sorts_as_in_python(value.branches[0].item)
     is_tuple = isinstance(value, SymTuple) and value.kind is tuple

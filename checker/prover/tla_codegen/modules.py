@@ -4,6 +4,11 @@ A direct model (no buffers, relays or signals) extends CausalSystem. Any other e
 methods becomes an operator that returns a set of steps. Under semantic order, each step is also an event that names the
 earlier event on which it depends. A copy is a message to one destination, and a signal is a control message. A shape is
 the inferred type of a value.
+
+CausalSystem and CausalTransport, in tla/, have the network and the properties. The generated module adds a TLA+
+variable for each field of the model's state, operators for what its methods compute (written by expressions.py), and
+the fixed text of the constants in this file, which connects the two. For a direct model with a field V, that gives
+V_at_start(i), V_after_send(i, msg) and V_after_receive(packet), and the guards CanSend and Ready.
 """
 
 from __future__ import annotations
@@ -348,6 +353,7 @@ class TransportModule:
 
     def _step_record(self, handler: Handler, move: Move, writer: DefinitionWriter) -> sym.SymTuple:
         """Return one possible outcome of a method as the record [state, packets, delivered]."""
+        # A FIFO channel needs the order of the packets, unless a step provably transmits at most one to each process.
         to_one = [x.branch._replace(test=smt.and_(x.branch.test, smt.eq(x.to, TO))) for x in move.transmissions]
         if self.is_fifo and not sym.is_ordered(move.packets) and not is_valid(smt.not_(sym.has_several(to_one))):
             what = "a step may transmit several packets to one process, and their order is not known"
@@ -362,6 +368,7 @@ class TransportModule:
 
     def _format_kind_test(self, kind: int, handler: Handler) -> str:
         """Format the test that a packet is a signal of this kind, by the constant strings that it contains."""
+        # Only the places at which every kind has a constant can be read of any signal. They must single out this kind.
         tags = [dict(_constant_fields(shape, "packet.control")) for shape in self.protocol.signals]
         shared = [expression for expression in tags[kind] if all(expression in other for other in tags)]
         if sum(all(other[expression] == tags[kind][expression] for expression in shared) for other in tags) > 1:

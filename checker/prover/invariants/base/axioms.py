@@ -95,8 +95,10 @@ class SymbolicPast(NamedTuple):
         return [
             forall([k], le(ZERO, known)),
             forall([k, d], and_(le(ZERO, seen), le(seen, known), implies(eq(d, owner), eq(seen, known)))),
+            # A message of k follows all earlier ones of k; hence the lower bounds of `covered` and `followed`.
             forall([k, d], and_(le(ZERO, covered), le(covered, known), le(plus(self.latest(k, d), -1), covered))),
             forall([k], and_(le(ZERO, followed), le(followed, known), le(plus(known, -1), followed))),
+            # A past contains the past of each of its messages.
             forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), known))),
             forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), followed))),
             *if_broadcast,
@@ -131,10 +133,13 @@ BROADCAST_DEFINITIONS = {
 """Closed forms of these functions if every message is a broadcast."""
 
 COUNTER_AXIOMS = [
+    # Messages are numbered from 1, and none goes to its own sender.
     forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), smt.not_(eq(k, d))))),
+    # LATEST is 0 or a message to d among the first t, and no later one of these goes to d.
     forall([k, t, d], implies(le(ZERO, t), smt.or_(
         eq(LATEST(k, t, d), ZERO), and_(within(LATEST(k, t, d), t), DEST(k, LATEST(k, t, d), d))))),
     forall([k, t, u, d], implies(and_(DEST(k, u, d), le(u, t)), le(u, LATEST(k, t, d)))),
+    # COUNT_TO is 0 exactly if LATEST is, and it grows exactly at the messages to d.
     forall([k, t, d], implies(le(ZERO, t), and_(
         le(ZERO, COUNT_TO(k, t, d)), eq(eq(COUNT_TO(k, t, d), ZERO), eq(LATEST(k, t, d), ZERO))))),
     forall([k, t, u, d], implies(and_(le(ZERO, u), le(ZERO, t)), eq(
@@ -164,6 +169,7 @@ def step_axioms(step: str, load: str) -> list[Term]:
     own sender.
     """
     found = [
+        # The processes have distinct numbers (ranks) from 1 to PROCESS_COUNT.
         forall([k], within(RANK(k), smt.PROCESS_COUNT)),
         forall([k, q], implies(and_(le(RANK(k), RANK(q)), le(RANK(q), RANK(k))), eq(k, q))),
         le(RANK(smt.FIRST_PROCESS), ONE),
@@ -176,6 +182,7 @@ def step_axioms(step: str, load: str) -> list[Term]:
     my_past = STATE_PAST
     if step not in ("send", "receive"):
         return [*found, *my_past.axioms(ME, load)]
+    # The message that is sent or received is its sender's next, and has the sender's past at that time.
     sender, sender_past = (ME, my_past) if step == "send" else (SENDER, COPY_PAST)
     old_count = COUNT_TO(sender, sender_past.known(sender), d)
     found += [
@@ -190,6 +197,7 @@ def step_axioms(step: str, load: str) -> list[Term]:
     return [
         *found,
         *sender_past.axioms(SENDER, load),
+        # The copy is not yet delivered, and neither process knows more about the other than the other does itself.
         and_(DEST(SENDER, NUMBER, ME), lt(my_past.known(SENDER), NUMBER), le(sender_past.known(ME), my_past.known(ME))),
         forall([k], le(sender_past.seen(k, ME), my_past.known(k))),
         forall([k], le(my_past.seen(k, SENDER), sender_past.known(k))),

@@ -126,6 +126,7 @@ class CandidateGenerator:
         """Yield each relation of slot and template (=, <=, >=, off by one) that holds at the sample points."""
         (term, words, when), stored, name = template, self.slot.value, self.slot.text
         value, infinity = self._evaluate_at_points(term), np.inf
+        # Each relation is (formula, wording, lowest and highest value that it allows the slot at each point).
         relations: list[tuple[Term, str, Any, Any]] = []
         if when:
             least = np.where(self._evaluate_at_points(when) > 0, value, -infinity)
@@ -160,6 +161,7 @@ class CandidateGenerator:
         """Greedily select a few candidates that constrain the samples as tightly as all that are not `dropped`."""
         if exact := self._find_exact(dropped):
             return [exact]
+        # [low, high] is the range that the chosen candidates leave to the slot at each sample point.
         margin = (0, 1) if self.slot.symbol.sort == BOOL else (self.values - MARGIN, self.values + MARGIN)
         low, high = (np.zeros_like(self.values) + side for side in margin)
         remaining = [bound for bound in self.bounds if bound.conjunct.template not in dropped]
@@ -174,6 +176,7 @@ class CandidateGenerator:
                 if all(best.conjunct.formula is not conjunct.formula for conjunct in chosen):
                     chosen.append(best.conjunct)
                 low, high = np.maximum(low, best.low), np.minimum(high, best.high)
+        # Where the bounds leave a nonzero value open, add statements such as "it is the number of a message to d".
         is_loose = (low < high) & (self.values != 0)
         for conjunct, region in sorted(self._predicates, key=lambda one: -one.region.sum()):  # the widest first
             if conjunct.template not in dropped and (is_loose & region).any() and self._holds_in_samples(conjunct):
@@ -185,11 +188,17 @@ class CandidateGenerator:
 def _sample_points(slot: Slot, samples: list[Interpretation]) -> list[tuple[Interpretation, dict[Term, int]]]:
     """Pick random arguments at which the slot exists in the samples; at a third of them it is not 0 or False."""
     rng, axes = Random(0), slot.symbol.axes
+    # Sets and matrices are sparse, so uniform points alone would mostly miss their entries.
     nonzero = [(x, at) for x in samples for at, value in sorted(x.tables.get(slot.symbol, {}).items()) if value]
-    entry = smt.conjuncts(slot.present)[-1]
-    existing = [(x, a) for x in samples for a in ([()] if entry is smt.TRUE else sorted(x.tables.get(entry.data, ())))]
+    innermost_entry = smt.conjuncts(slot.present)[-1]
+    existing = [
+        (x, a)
+        for x in samples
+        for a in ([()] if innermost_entry is smt.TRUE else sorted(x.tables.get(innermost_entry.data, ())))
+    ]
     points = rng.sample(nonzero, min(len(nonzero), SAMPLE_POINTS // 3))
     for sample, at in rng.choices(existing, k=SAMPLE_POINTS - len(points)) if existing else ():
+        # `at` locates the enclosing entry. The other indices are random, and may lie just outside the sampled range.
         numbers = sample.domains[INT]
         domains = {**sample.domains, INT: [-1, *numbers, numbers[-1] + 1]}
         points.append((sample, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))

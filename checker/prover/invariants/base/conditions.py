@@ -102,6 +102,7 @@ class DirectConditions(Theory):
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
         self.algorithm, receive = algorithm, algorithm.receive
+        # The guard of `receive` must be false while some k.t is missing (safety), and true once none is (liveness).
         fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         too_early = (*fifo, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
@@ -143,6 +144,7 @@ class DirectConditions(Theory):
 
 def _split_formula(formula: Term) -> tuple[Term, ...]:
     """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
+    # "For all x, P implies a = b" is stored as "not exists x: P and not a = b".
     if formula.op == "not" and formula.args[0].op == "exists":
         variables, counterexample = smt.open_binder(formula.args[0])
         *premises, last = smt.conjuncts(counterexample)
@@ -153,7 +155,11 @@ def _split_formula(formula: Term) -> tuple[Term, ...]:
 
 
 def instantiation_hints(symbols: frozenset[smt.Symbol], k: Term, t: Term) -> Iterator[Term]:
-    """Yield vacuous equations that lead Z3 to instantiate the algorithm's sets with the message k.t."""
+    """Yield vacuous equations that lead Z3 to instantiate the algorithm's sets with the message k.t.
+
+    Z3 instantiates a quantifier only with terms that occur in the query. An equation `fresh variable = S(k, t)` says
+    nothing, but makes S(k, t) occur.
+    """
     for symbol in sorted(symbols):
         if 1 in map(symbol.takes.count, (smt.INT, smt.GROUP)) and smt.BOOL not in symbol.takes:
             count = axioms.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))

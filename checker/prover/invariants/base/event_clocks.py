@@ -35,6 +35,7 @@ _NEXT_NUMBER = smt.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
 def counts_events(algorithm: SymbolicAlgorithm) -> bool:
     """Return whether a counter of the state grows in every step, and message numbers serve only as identifiers."""
     for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
+        # NUMBER may occur only to ask where this message goes. Replacing those questions must make it disappear.
         *_, destination = DEST.axes
         any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(destination)}
         for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
@@ -42,6 +43,7 @@ def counts_events(algorithm: SymbolicAlgorithm) -> bool:
             if reads_other_message or NUMBER in smt.expand(term, any_dests).free:
                 return False
     with defer_signals():
+        # The counters, or own items of vectors, that the step provably increases.
         grown_by_send, grown_by_receipt = (
             {
                 x.symbol for x in action.cells if x.symbol.sort == smt.INT and x.symbol.takes in ((), (smt.PROCESS,))

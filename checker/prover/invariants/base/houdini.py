@@ -68,12 +68,17 @@ class InvariantSearch:
         return len(self.dropped) >= MAX_DROPPED * self.effort
 
     def find_invariant(self, goals: Sequence[Condition], wanted: Sequence[Conjunct] = ()) -> InductiveProof:
-        """Look for an inductive invariant that contains the `wanted` conjuncts and implies the goals."""
+        """Look for an inductive invariant that contains the `wanted` conjuncts and implies the goals.
+
+        Each conjunct that a proof uses adds its own preservation conditions to the worklist. If one of these fails,
+        the conjunct is dropped and the search starts again, reusing the proofs that did not need it.
+        """
         while True:
             proof, candidates = InductiveProof(list(wanted)), list(dict.fromkeys([*self.candidates(), *wanted]))
+            # Each condition comes with the conjunct to drop if it fails; None if its failure ends the search.
             worklist: list[tuple[Conjunct | None, Condition]] = [(None, goal) for goal in goals]
             worklist += [(None, check) for conjunct in wanted for check in self._preservation_conditions(conjunct)]
-            needed_for_goal: dict[Conjunct | None, Condition] = {}
+            needed_for_goal: dict[Conjunct | None, Condition] = {}  # the goal to report if a conjunct fails
             for conjunct, condition in worklist:
                 used = self._prove(condition, candidates)
                 if used is None:

@@ -218,11 +218,13 @@ class RandomWalk:
         """Take a random step; return False at the end of the run."""
         run, rng, algorithm = self.run, self.rng, self.algorithm
         receives: Any = run.enabled_receives()
+        # The more copies can be received, the less likely is another send.
         send = self._choose_send() if rng.random() < 1 / (1 + len(receives) * self.receive_bias) else None
         if not send and not receives:
             return False
         event = send or rng.choices(receives, [self.speed[e.message[0], e.process] for e in receives])[0]
         p, past = event.process, run.pasts[event.process]
+        # Before the step, offer p each copy to it. Compare the formulas on those that wait and on the one it takes.
         for transit in run.in_transit.values():
             if transit.packet.to == p and isinstance(transit.packet, Packet) and transit.sent is not None:
                 if (steps := offer_packet(run, transit)) is None:

@@ -68,6 +68,7 @@ class PropertyInterpreter(Interpreter):
         return SymTuple(Past, (holder, sym.vector(tuple, PASTS[holder].known)))
 
     def _evaluate(self, node: ast.expr) -> Value:
+        """Evaluate an expression. If it is the past of an earlier message, mark its deliveries as untranslated."""
         found = super()._evaluate(node)
         return SymTuple(Past, (*found.items[:2], DELIVERIES)) if sym.is_a(found, Past) and not found.items[0] else found
 

@@ -5,6 +5,10 @@ message's position among all messages sent. Like base/axioms.py, this file descr
 causal order. test_ghost_counters.py cross-checks every axiom and every step against random runs. A packet is a copy (a
 message to one destination) or a signal (a control message). ME takes the step, the packet that it is offered comes from
 SENDER, and k.t is message t of process k.
+
+For example, if a sender attaches "the number of packets that I have transmitted to d", the invariant says that this
+number is THEN.packets(SENDER, d). A `Snapshot` has all counters at one time, and a `Numbering` gives each message
+its position in the order of all sends, which a token can count.
 """
 
 from __future__ import annotations
@@ -173,6 +177,7 @@ def first_own_above(bound: Term, position: Term) -> Term:
 
 def ghost_axioms(step: str) -> Iterator[Term]:
     """Yield the axioms for a call of a method of ME, or for a step of another process (OTHER_PROCESS_STEP)."""
+    # The pasts of the packets of a channel only grow, starting from the empty past.
     yield forall([q, d, t, u, k], implies(le(t, u), le(PACKET_PAST(q, d, t, k), PACKET_PAST(q, d, u, k))))
     yield forall([q, d, u, k], implies(le(u, ZERO), eq(PACKET_PAST(q, d, u, k), ZERO)))
     yield from (*AMONG_ALL.axioms(), *AMONG_ADDRESSED.axioms(d))
@@ -182,6 +187,7 @@ def ghost_axioms(step: str) -> Iterator[Term]:
     if step == "send":
         yield from NOW.numbering_axioms(ME)
     if step == OTHER_PROCESS_STEP:
+        # Another process can only increase counters, and changes neither what ME knows nor what it has transmitted.
         yield from (*LATER.axioms(), *NOW.compare(le, LATER))
         yield forall([k], eq(LATER.known(ME, k), NOW.known(ME, k)))
         yield forall([d], eq(LATER.packets(ME, d), NOW.packets(ME, d)))
@@ -190,6 +196,7 @@ def ghost_axioms(step: str) -> Iterator[Term]:
         def is_receiver(d: Term) -> Term:
             return DEST(SENDER, NUMBER, d) if step == "receive" else eq(d, ME)
 
+        # The offered packet has left in the past: the counters just after it left are at most those of now.
         departure = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, is_receiver)
         yield from (*THEN.axioms(), *departure.compare(le, NOW), departure.record_packet_past(SENDER, is_receiver))
         yield smt.not_(TAKEN(SENDER, PACKET_POSITION))

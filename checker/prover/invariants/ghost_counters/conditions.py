@@ -38,6 +38,7 @@ from . import axioms as ghost
 from .axioms import IDLE, KIND, LATER, NOW, OTHER_PROCESS_STEP, TAKEN, THEN, Snapshot
 
 AT_MOST_ONE_TOKEN = Symbol("at most one token", (), BOOL)
+"""Stands for uniqueness of the token. A step proves it by `Token.is_conserved`, and uses it by `Token.consequences`."""
 
 
 class Token(NamedTuple):
@@ -111,6 +112,7 @@ ONE_COPY_EACH = "send transmits one copy of the message to each destination"
 DELIVERS_OWN_PACKET = "receive delivers the message of its packet, and no other step delivers"
 ONE_SIGNAL = "a `for` loop transmits at most one signal to each process"
 ITERATION_STEPS = (RECURSION_AFTER, RECURSION_BEFORE, ITERATION)
+# The base theory's known(k) of ME and of the copy, in ghost counters. TAKEN.axes[0] is just the formal parameter k.
 _PASTS_AS_COUNTERS = {
     base.past_symbols(STATE)[0]: NOW.known(ME, TAKEN.axes[0]),
     base.past_symbols(CONTROL)[0]: THEN.known(SENDER, TAKEN.axes[0]),
@@ -138,6 +140,7 @@ class Effect(NamedTuple):
 
 
 def _branches_to(transmissions: Sequence[Transmission], to: Term) -> list[sym.Branch]:
+    """Return the ways in which these transmissions produce a packet to the process `to`."""
     return [sym.Branch(x.branch.bound, and_(x.branch.test, eq(x.to, to)), None).freshen() for x in transmissions]
 
 
@@ -221,8 +224,10 @@ class GhostConditions(Theory):
             yield self._call_condition(handler, [move.guard], goal, DELIVERS_OWN_PACKET)
             copies = [one for one in move.transmissions if one.kind is None]
             one_each = eq(_transmits_to(copies, TO), DEST(ME, NUMBER, TO) if handler.name == "send" else smt.FALSE)
-            own = (implies(one.branch.test, smt.all_equal((one.origin, one.number), (ME, NUMBER))) for one in copies)
-            goal = and_(one_each, *own, not_(sym.has_several(_branches_to(copies, TO))))
+            are_of_this_message = (
+                implies(one.branch.test, smt.all_equal((one.origin, one.number), (ME, NUMBER))) for one in copies
+            )
+            goal = and_(one_each, *are_of_this_message, not_(sym.has_several(_branches_to(copies, TO))))
             yield self._call_condition(handler, [move.guard], goal, ONE_COPY_EACH)
             for one in (one for one in move.transmissions if one.kind is not None):
                 goal = not_(sym.has_several(_branches_to([one], TO)))
@@ -238,6 +243,8 @@ class GhostConditions(Theory):
         if is_fifo and not self._is_oldest_offered():
             text = "no packet waits in a FIFO channel behind another of the same step"
             yield self._call_condition(receive, [], smt.FALSE, text)
+        # Besides "all earlier messages are delivered", Z3 is given a name for the first own message above each stored
+        # number: it exists if any does, but Z3 cannot derive a least element itself.
         oldest = [ghost.EARLIER_DELIVERED]
         for slot in find_slots(self.protocol.state, STATE, STATE) if self.token and self.protocol.loops else ():
             if slot.symbol.sort == smt.INT and slot.symbol.takes in ((), (smt.PROCESS,)):
@@ -255,14 +262,16 @@ class GhostConditions(Theory):
         The proof may count the packets of one step in another order than the channel has them. That is harmless if no
         step transmits two to one receiver, or if a waiting packet can be overtaken and signals cause no more packets.
         """
-        repeats = any(one.name in ITERATION_STEPS and move.transmissions for one, move in self.steps)
-        if not repeats and all(len(move.transmissions) < 2 for _, move in self.steps):
+        loop_transmits = any(one.name in ITERATION_STEPS and move.transmissions for one, move in self.steps)
+        if not loop_transmits and all(len(move.transmissions) < 2 for _, move in self.steps):
             return True
         names = [handler.name for handler in self.protocol.handlers]  # a recursion stands behind its method
         has_recursion = not {RECURSION_AFTER, RECURSION_BEFORE}.isdisjoint(dropwhile(SIGNAL.__ne__, names))
-        replies = any(one.name == SIGNAL and (move.transmissions or move.next_loop) for one, move in self.steps)
+        signal_has_effects = any(
+            one.name == SIGNAL and (move.transmissions or move.next_loop) for one, move in self.steps
+        )
         has_internal = any(one.name == "internal" for one, _ in self.steps)
-        return self.channel == "fifo" and not (has_recursion or replies or has_internal)
+        return self.channel == "fifo" and not (has_recursion or signal_has_effects or has_internal)
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
         """Yield the induction steps for a conjunct about the token, a state, a copy or a signal."""
@@ -277,10 +286,12 @@ class GhostConditions(Theory):
                 yield self._step_condition(handler, move, (), smt.expand(formula, effect.after), text)
             for one, then in effect.departures:
                 if conjunct.holder == (CONTROL if one.kind is None else SIGNAL):
+                    # A conjunct about a packet is proved as the packet leaves, with the counters of that moment.
                     packet = ghost.define_snapshot("then", then) | base.define_past(CONTROL, base.STATE_PAST)
                     packet |= {KIND: smt.constant(one.kind or 0)} | {cell.symbol: cell.value for cell in one.cells}
                     goal = smt.expand(smt.substitute(formula, {SENDER: ME, TO: one.to}), packet)
                     yield self._step_condition(handler, move, [one.branch.test], goal, text)
+        # A conjunct that mentions the current counters must also survive their growth by other processes.
         later = smt.expand(formula, ghost.define_snapshot("now", LATER)) if conjunct.holder == STATE else formula
         if later is not formula:
             yield GhostCondition(OTHER_PROCESS_STEP, self.protocol.handler("send").location, (), later, text)

@@ -2,6 +2,9 @@
 
 Ghost counters are global counts of packets and messages that exist only in the proof. A packet is a copy (a message to
 one destination) or a signal (a control message). A sample is an interpretation: tables of the theory's functions.
+
+`GhostObserver` keeps the counters of axioms.py as tables, such as packets(q, d), and saves them whenever a packet
+leaves. The interpretation of a packet has those saved values as THEN, and the current ones as NOW.
 """
 
 from __future__ import annotations
@@ -68,6 +71,8 @@ class GhostObserver(network.IteratingObserver):
         if len(signals) > 1:  # the run has sorted them by their receivers
             order = self._call_model(p, state, taken)[event.alternative].packets
             signals.sort(key=lambda group: order.index(group[0].packet))
+        # The copies of a message leave together, and each signal by itself. For each such group: save the counters as
+        # "then", count its packets, and record their pasts. KNOWN is updated along with the copies.
         for group in [*signals, copies] if is_send and self.conditions.signals_first else [copies, *signals]:
             pairs = zip(*map(counter_symbols, ("then", "now")), strict=True)
             then = {old: self.counters.get(new, {}) for old, new in pairs}
@@ -83,6 +88,7 @@ class GhostObserver(network.IteratingObserver):
     def _number_message(self, p: int, t: int, dests: frozenset[int]) -> None:
         """Give message t of p the next position among all messages, and among those to each destination."""
         self._set(LATEST, {(p, t, d): t if d in dests else self._get(LATEST, p, t - 1, d) for d in self.run.processes})
+        # `to` has the further arguments of a numbering: none for AMONG_ALL, and the destination for AMONG_ADDRESSED.
         for to in ((), *((d,) for d in dests)):
             numbering, place = AMONG_ADDRESSED if to else AMONG_ALL, self._increment(ADDRESSED if to else MESSAGES, *to)
             self._set(numbering.position, {(p, t, *to): place})
@@ -114,6 +120,7 @@ class GhostObserver(network.IteratingObserver):
                 tabulate(self.protocol.signals[kind], transit.packet.control, SIGNAL, tables)
                 tables[KIND] = {(): kind}
         if p is not None:
+            # p has taken each packet that was transmitted to it and is no longer in transit.
             inbox = (x for x in run.in_transit.values() if x.packet.to == p)
             in_transit = {(x.packet.sender, self._channel_position(x)) for x in inbox}
             positions = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
@@ -148,11 +155,12 @@ class GhostObserver(network.IteratingObserver):
         if not iterations or not target:
             return super().agrees(handler, p, arg, target, samples)
 
-        def successors(one: Handler, result: StepEffect) -> Iterator[StepEffect]:
+        def successors(next_handler: Handler, result: StepEffect) -> Iterator[StepEffect]:
+            """Yield the partial step `result`, extended by each step of the handler whose packets fit Python's."""
             other = self.fork()
             other.run.locals[p] = other.run.locals[p]._replace(state=result.state)
             call = other.interpret_call(p, arg, tuple(target))
-            for further in evaluate_steps(self.protocol, one, call, samples):
+            for further in evaluate_steps(self.protocol, next_handler, call, samples):
                 combined = result.packet_counts + further.packet_counts
                 if any(combined <= step.packet_counts for step in target):
                     yield StepEffect(further.state, frozenset(combined.items()), result.delivered + further.delivered)
@@ -184,6 +192,7 @@ def sample_with_counters(
         observer = GhostObserver(loaded, conditions, run_bounds)
         found = list(observer.interpret_all([1], ()))
         for before, taken, p in checked_steps(observer, seed, samples, on_progress):
+            # Steps that transmit a signal may be rare, so they are compared with the formulas in the later runs too.
             if any(not one.sent for one in taken.transmitted):
                 signal_steps += 1
                 if seed >= len(COMPARED_RUNS) and signal_steps <= MIN_SIGNAL_STEPS:

@@ -35,6 +35,8 @@ NOTES = {"packet": 'a "packet" is a copy or a signal; its past is that of its se
 
 
 class _GhostSearch(InvariantSearch):
+    """The usual search, with the candidates of a generator that covers all slots at once."""
+
     generator: GhostCandidateGenerator
 
     def candidates(self) -> list[Conjunct]:
@@ -96,6 +98,8 @@ def create_ghost_strategy(
         payload = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
         waits = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
     strategy = GhostCounterStrategy(problem, conditions, on_progress)
+    # The network theory is left to handle the rest. This one adds something for loops and recursion (the lemma), for
+    # signals with vectors or sets, and for signals with numbers if signals can wait or there is a token.
     return strategy if strategy.lemmas or any(symbol.takes or waits or conditions.token for symbol in payload) else None
 
 

@@ -36,9 +36,11 @@ class GhostCandidateGenerator:
         protocol, token = conditions.protocol, conditions.token
         self.conditions, self.token, self.samples, self.on_progress = conditions, token, samples, on_progress
         self._holds_cache: dict[tuple[str, Term], bool] = {}
+        # Pairs (holder, slot). The buffers are the sets of the state whose entries may name a message.
         self._slots = [(STATE, slot) for slot in find_slots(protocol.state, STATE, STATE)]
         self._buffers = [slot for _, slot in self._slots if _is_keyed_by_message(slot) and slot.present is smt.TRUE]
         self._slots += [(CONTROL, slot) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
+        # The candidates that are not about one slot: about the token, finished loops, and the receivers of signals.
         self._other_candidates = (
             [token.uniqueness, _DELIVERED_IN_SEND_ORDER, *_last_delivery_candidates(protocol)] if token else []
         )
@@ -50,6 +52,8 @@ class GhostCandidateGenerator:
             name = SIGNAL if len(protocol.signals) == 1 else f"{SIGNAL} {format_shape(shape, repeat('_'))}"
             is_kind = eq(KIND(), smt.constant(kind))
             slots = find_slots(shape, SIGNAL, name, (), is_kind)
+            # A signal's slot is marked like a copy's, so that its templates can speak of "the sender" and "the
+            # receiver".
             self._slots += [(SIGNAL, replace(slot, holder=CONTROL)) for slot in slots]
             is_remote = implies(is_kind, not_(eq(SENDER, TO)))
             self._other_candidates.append(Conjunct(SIGNAL, is_remote, f"a {name} goes to another process"))
@@ -124,26 +128,35 @@ def _is_keyed_by_message(slot: Slot) -> bool:
 
 def _entry_templates(slot: Slot) -> Iterator[list[Template]]:
     """Yield templates for a set of delivered or own messages, in groups of which one template is enough."""
-    ((number, T),), x, name = slot.axes(INT).items(), slot.value, slot.text
-    place, its = AMONG_ALL.position(ME, number), f"message {T} of this process"
-    if slot.present is smt.TRUE:
+    ((number, T),), stored, name = slot.axes(INT).items(), slot.value, slot.text
+    place, message_text = AMONG_ALL.position(ME, number), f"message {T} of this process"
+    if (
+        slot.present is smt.TRUE
+    ):  # the slot says which entries the set has; in the other cases it is a field of an entry
         yield list(_delivered_set_templates(slot, number, T))
         own = and_(within(number, NOW.sent(ME)), *(eq(a, ME) for a in slot.axes(PROCESS)))
         yield [
-            Template(not_(x), f"it is never so that {name}"),
-            Template(implies(x, own), f"{name} only if that is {its}, which is sent"),
+            Template(not_(stored), f"it is never so that {name}"),
+            Template(implies(stored, own), f"{name} only if that is {message_text}, which is sent"),
         ]
-    elif x.sort == INT:
+    elif stored.sort == INT:
         before = smt.plus(place, -1)
-        values = {place: f"the place of {its} among all", before: f"the count of all messages sent before {its}"}
+        values = {
+            place: f"the place of {message_text} among all",
+            before: f"the count of all messages sent before {message_text}",
+        }
         for word, term in (("sender", RANK(AMONG_ALL.sender(before))), ("number", AMONG_ALL.number(before))):
-            values[ite(le(ONE, before), term, ZERO)] = f"the {word} of the latest message sent before {its}, or 0"
-        yield [Template(eq(x, y), f"{name} is {text}") for y, text in values.items()]
-    elif x.sort == PROCESS:
-        yield [Template(eq(x, ME), f"{name} is this process")]
-    elif x.sort == smt.BOOL:
+            values[ite(le(ONE, before), term, ZERO)] = (
+                f"the {word} of the latest message sent before {message_text}, or 0"
+            )
+        yield [Template(eq(stored, value), f"{name} is {text}") for value, text in values.items()]
+    elif stored.sort == PROCESS:
+        yield [Template(eq(stored, ME), f"{name} is this process")]
+    elif stored.sort == smt.BOOL:
         axes = slot.axes(PROCESS).items()
-        yield [Template(eq(x, DEST(ME, number, a)), f"{name} exactly if {its} goes to {A}") for a, A in axes]
+        yield [
+            Template(eq(stored, DEST(ME, number, a)), f"{name} exactly if {message_text} goes to {A}") for a, A in axes
+        ]
 
 
 def _delivered_set_templates(slot: Slot, number: Term, T: str) -> Iterator[Template]:
@@ -156,12 +169,12 @@ def _last_delivery_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     """Yield "these two numbers of a state are the sender and the number of the last delivered message"."""
     slots = find_slots(protocol.state, STATE, STATE)
     numbers = [slot for slot in slots if slot.symbol.sort == INT and not slot.symbol.takes]
-    for first, second in permutations(numbers, 2):
-        place = AMONG_ADDRESSED.position(smt.process_of(first.value), second.value, ME)
-        is_none = smt.all_equal((first.value, second.value), (ZERO, ZERO))
-        is_valid_pair = or_(is_none, and_(within(first.value, smt.PROCESS_COUNT), within(place, NOW.addressed(ME))))
+    for sender, number in permutations(numbers, 2):
+        place = AMONG_ADDRESSED.position(smt.process_of(sender.value), number.value, ME)
+        is_none = smt.all_equal((sender.value, number.value), (ZERO, ZERO))
+        is_valid_pair = or_(is_none, and_(within(sender.value, smt.PROCESS_COUNT), within(place, NOW.addressed(ME))))
         delivered_up_to = eq(_delivered(k, t), and_(not_(is_none), le(AMONG_ADDRESSED.position(k, t, ME), place)))
-        text = f"it has delivered exactly the messages to it up to message {second.text} of {first.text}; 0 is none"
+        text = f"it has delivered exactly the messages to it up to message {number.text} of {sender.text}; 0 is none"
         yield Conjunct(STATE, and_(is_valid_pair, forall([k, t], implies(DEST(k, t, ME), delivered_up_to))), text)
 
 
@@ -208,6 +221,7 @@ class _SlotTemplates:
         (when, counters), processes = next(iter(self.snapshots.items())), self.slot.processes.items()
         if self.holder == SIGNAL:
             yield Template(smt.plus(counters.packets(SENDER, TO), 1), "its place among the packets of its channel")
+        # Each is (numbering, the arguments that select its latest message, words for the destination).
         numberings = [(AMONG_ALL, [counters.messages()], "")]
         numberings += [(AMONG_ADDRESSED, [counters.addressed(a), a], f" to {A}") for a, A in processes]
         for numbering, args, to in numberings if self.has_token else ():
@@ -227,32 +241,40 @@ class _SlotTemplates:
 
     def equalities(self) -> Iterator[Template]:
         """Yield the templates that give the slot one exact value."""
-        x, name = self.slot.value, self.slot.text
-        if x.sort == INT:
-            for by, more in ((0, ""), (1, "one more than ")):
-                for y, text, _ in self._integer_terms():
-                    yield Template(eq(x, smt.plus(y, by)), f"{name} is {more}{text}")
-        elif x.sort == PROCESS:
-            yield from (Template(eq(x, a), f"{name} is {A}") for a, A in self.slot.processes.items())
-        elif x.sort == smt.BOOL:
-            yield from (Template(not_(x), f"it is never so that {name}"), Template(x, f"it is always so that {name}"))
+        stored, name = self.slot.value, self.slot.text
+        if stored.sort == INT:
+            for offset, more in ((0, ""), (1, "one more than ")):
+                for value, text, _ in self._integer_terms():
+                    yield Template(eq(stored, smt.plus(value, offset)), f"{name} is {more}{text}")
+        elif stored.sort == PROCESS:
+            yield from (Template(eq(stored, a), f"{name} is {A}") for a, A in self.slot.processes.items())
+        elif stored.sort == smt.BOOL:
+            yield from (
+                Template(not_(stored), f"it is never so that {name}"),
+                Template(stored, f"it is always so that {name}"),
+            )
 
     def statements(self) -> Iterator[Template]:
         """Yield bounds on a number, and statements that relate it to deliveries."""
-        x, name, axes = self.slot.value, self.slot.text, self.slot.axes(PROCESS)
-        yield Template(le(ZERO, x), f"{name} is at least 0")
-        when, at = next(iter(self.snapshots.items()))
-        yield from (Template(le(x, y), f"{name} is at most {text}") for y, text, _ in self._monotone_counters(at, when))
+        stored, name, axes = self.slot.value, self.slot.text, self.slot.axes(PROCESS)
+        yield Template(le(ZERO, stored), f"{name} is at least 0")
+        when, counters = next(iter(self.snapshots.items()))
+        yield from (
+            Template(le(stored, counter), f"{name} is at most {text}")
+            for counter, text, _ in self._monotone_counters(counters, when)
+        )
         for (a, A), (b, B) in self.process_pairs:
             if a in axes and b is not self.owner and axes.keys() <= {a, b}:
-                in_past = le(t, PACKET_PAST(a, b, x, k))
+                # The slot may say "b must first take this many packets from a". Then each known message k.t that b has
+                # not delivered should be in the past of one of the packets named.
+                in_past = le(t, PACKET_PAST(a, b, stored, k))
                 is_covered = or_(exists([a], in_past), smt.substitute(in_past, {a: self.owner}))
-                pending = and_(DEST(k, t, b), le(t, at.known(self.owner, k)), smt.lt(at.known(b, k), t))
+                pending = and_(DEST(k, t, b), le(t, counters.known(self.owner, k)), smt.lt(counters.known(b, k), t))
                 text = f"each {self.past_adjective} message to {B} is delivered, or for some {A} it is in the past of "
                 text += f"packet number {name} from {A} to {B}"
                 yield Template(forall([k, t], implies(pending, is_covered)), text)
         if self.holder == STATE:
-            yield from self._delivery_templates(x, name, axes)
+            yield from self._delivery_templates(stored, name, axes)
 
     def _own_message_templates(self, x: Term) -> Iterator[Template]:
         """Yield "each message of ME is among the first x of the system", alone and with "or is in this buffer"."""

@@ -5,6 +5,9 @@ Like base/axioms.py, this file describes a run up to its first violation of caus
 once, so a message and a receiver identify it. test_network_axioms.py checks the transitions in real runs. A copy is a
 message to one destination, and a signal is a control message. ME takes the step. A `Handler` is a method of the
 model as formulas, and a `Move` is one of its guarded commands. The axes of a function are its formal parameters.
+
+For example, a model's vector V becomes the function "all state.V"(p, k) of all processes p. `Transition.post_state`
+defines each such function after a step: the move's new value for p = ME, and the old value for the others.
 """
 
 from __future__ import annotations
@@ -47,6 +50,7 @@ def to_global(term: Term) -> Term:
     of_state, of_copy = (past_symbols(holder)[0] for holder in (STATE, CONTROL))
     definitions = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(*THIS[:2], KNOWN.axes[0])}
     for symbol in term.symbols:
+        # A function of the state gets ME as its first argument, and one of the metadata gets THIS copy.
         if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.role):
             definitions[symbol] = global_symbol(symbol)(*at, *symbol.axes)
     return smt.expand(term, definitions)
@@ -142,11 +146,11 @@ class Transition:
             updates |= self._update_signals(protocol, kind)
         if name == "start":
             return updates | {KNOWN: smt.ZERO, TRANSMITTED: smt.FALSE, ARRIVED: smt.FALSE, OLDER: smt.FALSE}
-        (p, s), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), TRANSMITTED.axes
+        (p, source), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), TRANSMITTED.axes
         if name == "send":
-            updates[KNOWN] = ite(smt.all_equal((p, s), (ME, ME)), NUMBER, old)
+            updates[KNOWN] = ite(smt.all_equal((p, source), (ME, ME)), NUMBER, old)
         elif self.delivers:
-            updates[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
+            updates[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(source, SENDER), NUMBER, COPY_PAST.known(source))), old)
         if name == "receive":
             updates[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS))
         first_sender, first_number, second_sender, second_number, receiver = OLDER.axes
@@ -163,6 +167,8 @@ class Transition:
         symbols = signal_symbols(protocol, kind)
         if self.handler.name == "start":
             return dict.fromkeys(symbols, smt.FALSE)
+        # The number of equal signals in transit is abstracted to none, one or several. Taking one of several leaves at
+        # least one, and the free variable SEVERAL_REMAIN covers both cases.
         key = symbols.one.axes
         one, several = (symbol(*key) for symbol in symbols)
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
@@ -196,7 +202,11 @@ def find_transmissions(move: Move, kind: int | None, key: tuple[Term, ...]) -> l
 
 
 def transmits_in_order(move: Move) -> Term:
-    """Return the formula "the move transmits both copies named by the axes of OLDER, provably in that order"."""
+    """Return the formula "the move transmits both copies named by the axes of OLDER, provably in that order".
+
+    The order is known if the packets form a sequence: either the first copy comes from an earlier part of it, or
+    both come from one queue, in which the first is ahead.
+    """
     *first, q, u, d = OLDER.axes
     firsts, seconds = find_transmissions(move, None, (*first, d)), find_transmissions(move, None, (q, u, d))
     return or_(*(

@@ -53,6 +53,7 @@ class NetworkConditions(Theory):
     """Generates the conditions of one protocol, for the load and the channels of `bounds`."""
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
+        """Collect the conditions of each property in `goals`. `steps` maps each step to the global state after it."""
         super().__init__(bounds.dests)
         self.protocol, self.channel, self.redundant_fields = protocol, bounds.channel, find_redundant_fields(protocol)
         self.globalise, self.basic_invariants = cache(self._globalise), network.basic_invariants(protocol)
@@ -62,20 +63,24 @@ class NetworkConditions(Theory):
         copies = [(step, x) for step in self.steps for x in step.move.transmissions if x.kind is None]
         self.is_prompt = not protocol.relays and all(s.handler.name == "send" and x.number is NUMBER for s, x in copies)
         """Whether `send` transmits all copies itself, so that none is relayed or waits at its sender."""
+        # Queries may assume the basic invariants, so their induction steps become goals of CausalOrder.
         conjuncts = (Conjunct(SYSTEM, formula, text) for text, formula in self.basic_invariants.items())
         basics = [one for conjunct in conjuncts for one in self.preservation_conditions(conjunct)]
         self.delivers_by_loops = delivers_by_loops(protocol)
+        # Delivery and NoNeedlessDelay also need the conditions about loops (see the top of this file).
         drained = drained_conditions(self.steps) if self.delivers_by_loops else ()
-        loops = [self._call_condition(*one) for one in (*drained, *termination_conditions(protocol))]
-        waiting = [loop for loop in protocol.loops if not drains_buffer(loop)]
-        loops += [self._step_condition(*one) for loop in waiting for one in blocked_conditions(loop, self.steps)]
-        self.loops_blocked = [forall([ME], self.globalise(is_blocked(loop))) for loop in waiting]
+        loop_conditions = [self._call_condition(*one) for one in (*drained, *termination_conditions(protocol))]
+        waiting_loops = [loop for loop in protocol.loops if not drains_buffer(loop)]
+        loop_conditions += [
+            self._step_condition(*one) for loop in waiting_loops for one in blocked_conditions(loop, self.steps)
+        ]
+        self.loops_blocked = [forall([ME], self.globalise(is_blocked(loop))) for loop in waiting_loops]
         """Formulas that hold between calls: no waiting loop can iterate. The loop conditions prove them."""
         self.goals = {
             "CausalOrder": [*self._side_conditions(), *self._causal_order_conditions(), *map(drop_loop_guard, basics)],
             "Integrity": [],
-            "Delivery": [*self._delivery_conditions(), *loops],
-            "NoNeedlessDelay": [*self._no_delay_conditions(), *loops],
+            "Delivery": [*self._delivery_conditions(), *loop_conditions],
+            "NoNeedlessDelay": [*self._no_delay_conditions(), *loop_conditions],
         }
         sends = [step for step in self.steps if step.handler.name == "send"]
         self.vacuity_checks = [
@@ -98,12 +103,16 @@ class NetworkConditions(Theory):
     ) -> Condition:
         """Build a condition about a step. With `in_order`, assume that a delivery in it respects causal order."""
         given = [*(x for x in self.step_hypotheses(step) if in_order or x is not network.DELIVERABLE), *assumed]
+        # Eliminate the move's variables that an equation determines, such as the key of the delivered entry.
         solution, _ = smt.solve(step.move.bound, step.case)
         given = [smt.substitute(one, solution) for one in given]
         return self._call_condition(step.handler, given, smt.substitute(goal, solution), text, step.delivers)
 
     def step_hypotheses(self, step: Transition) -> Iterator[Term]:
-        """Yield the formulas that hold when a step is taken without violating causal order."""
+        """Yield the formulas that hold when a step is taken without violating causal order.
+
+        These are its guard, causal order if it delivers, and what the channel guarantees.
+        """
         handler = step.handler
         yield from (step.case, *_has_destination(step.move))
         if step.delivers:
@@ -111,6 +120,8 @@ class NetworkConditions(Theory):
                 yield HELD
             yield network.DELIVERABLE
         if self.is_fifo and handler.name == "receive" and not handler.choices:
+            # FIFO: each older copy on this channel has arrived. With relays, the channel is that of the transmitter
+            # FROM, and carries messages of any origin k.
             origin = k if self.protocol.relays else SENDER
             older = and_(TRANSMITTED(SENDER, t, ME), smt.lt(t, NUMBER)) if self.is_prompt else OLDER(origin, t, *THIS)
             older = and_(older, smt.eq(TRANSMITTER(k, t, ME), FROM)) if self.protocol.relays else older
@@ -142,6 +153,7 @@ class NetworkConditions(Theory):
         for step in (step for step in self.steps if step.delivers):
             q, u = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
             symbols = step.case.symbols | {slot.symbol for slot in find_slots(self.protocol.control, CONTROL, CONTROL)}
+            # Assume that a predecessor q.u is missing, point Z3 to the entries about it, and derive false.
             too_early = [base.last_missing(q, u)]
             too_early += instantiation_hints(frozenset(s for s in symbols if len(s.takes) < 4), q, u)
             yield self._step_condition(step, too_early, smt.FALSE, WAITS_LONG_ENOUGH, in_order=False)
@@ -224,17 +236,22 @@ class NetworkConditions(Theory):
         for step, post_state in self.steps.items():
             name, move = step.handler.name, step.move
             if conjunct.holder == SYSTEM:
+                # The goal is the conjunct in the state after the step. A step that changes none of its functions
+                # preserves it trivially.
                 given = [_copies_are_new(self.protocol, step.handler, move)]
                 given += [x for s, x in step.copy_constraints if s in formula.symbols]
                 if name == "start" or any(post_state.get(s, s(*s.axes)) is not s(*s.axes) for s in formula.symbols):
                     yield self._step_condition(step, given, smt.expand(formula, post_state), conjunct.text)
             elif conjunct.holder == STATE:
+                # Only the state of ME changes. Its past grows at a send or a delivery, and not at a mere arrival.
                 past = None if name == "receive" else base.PAST_AFTER.get(name)
                 past = base.PAST_AFTER["receive"] if step.delivers else past
                 changes = {cell.symbol: _simplify_under(step.case, cell.value) for cell in move.cells}
                 changes |= base.define_past(STATE, past) if past else {}
                 yield self._step_condition(step, (), smt.expand(formula, changes), conjunct.text)
             for one in (one for one in move.transmissions if conjunct.holder == CONTROL and one.kind is None):
+                # A copy's metadata never changes, so the conjunct is proved once, when the copy leaves. That may be
+                # long after the send; of the past of that send, only its clock is then known.
                 arbitrary_past = base.SymbolicPast._make(base.past_symbols("an earlier send"))
                 past = arbitrary_past._replace(known=partial(CLOCK.__call__, one.origin, one.number))
                 is_new = name == "send" and (one.origin, one.number) == (ME, NUMBER)
@@ -254,11 +271,13 @@ class NetworkConditions(Theory):
         (`is_local`). The basic invariants are left out if it mentions nothing else.
         """
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        known = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
+        invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
         if isinstance(condition, AllCopiesCondition):
-            pairs = zip(conjuncts, known, strict=True)
-            known = [generalise_to_all_copies(self.globalise(x)) if c.holder == CONTROL else x for c, x in pairs]
-        symbols = frozenset().union(*(x.symbols for x in (*known, condition.goal, *condition.assumed)))
+            pairs = zip(conjuncts, invariant, strict=True)
+            invariant = [generalise_to_all_copies(self.globalise(x)) if c.holder == CONTROL else x for c, x in pairs]
+        symbols = frozenset().union(*(x.symbols for x in (*invariant, condition.goal, *condition.assumed)))
+        # Causal order has two formulas: base.DELIVERABLE with counters, for local conjuncts, and network.DELIVERABLE
+        # with a quantifier over messages, for global ones.
         given = list(condition.assumed)
         if is_local := any(c.holder != SYSTEM for c in conjuncts) or not symbols.isdisjoint(base.COUNTERS):
             symbols |= {base.LATEST}
@@ -274,7 +293,7 @@ class NetworkConditions(Theory):
         else:
             given = [x for x in given if x is not network.DELIVERABLE]
         given = [*self.relevant_axioms(condition, symbols), *given]
-        return list(map(self.globalise, given)), self.globalise(condition.goal), list(map(self.globalise, known))
+        return list(map(self.globalise, given)), self.globalise(condition.goal), list(map(self.globalise, invariant))
 
 
 def _simplify_under(case: Term, term: Term) -> Term:
@@ -379,7 +398,12 @@ def delivers_by_loops(protocol: SymbolicProtocol) -> bool:
 
 
 def drained_conditions(steps: Iterable[Transition]) -> Iterator[CallCondition]:
-    """Yield the conditions which show that between calls no process buffers a deliverable message."""
+    """Yield the conditions which show that between calls no process buffers a deliverable message.
+
+    They concern each step that no delivering loop follows. If it delivers, the buffer must then be empty, since any
+    other message might have become deliverable. If it ends such a loop, it must leave no deliverable message. If it
+    is a receipt, it must not buffer one.
+    """
     for step in (step for step in steps if not drains_buffer(step.move.next_loop)):
         if step.delivers:
             only_this = forall([k, t], implies(network.held(k, t, ME), smt.all_equal((k, t), THIS[:2])))
@@ -449,7 +473,10 @@ def _as_goal_after(step: Transition, handler: Handler, formula: Term) -> Term:
 
 
 def _cannot_iterate(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
-    """Return the formula "the loop's test fails for all arguments of a call, except perhaps the values `unless`"."""
+    """Return the formula "the loop's test fails for all arguments of a call, except perhaps the values `unless`".
+
+    The exception is for the call that is still running the loop, with those arguments.
+    """
     names = {OUTER_VARIABLES[x]: smt.fresh(x.sort) for x in call_variables(loop)}
     iterates = or_(*(exists([x for x in m.bound if x not in names], m.guard) for m in loop.moves if m.next_loop))
     is_running = smt.FALSE if unless is None else smt.all_equal(list(names.values()), list(unless))
@@ -464,6 +491,8 @@ def is_blocked(loop: Handler) -> Term:
 def blocked_conditions(loop: Handler, steps: Iterable[Transition]) -> Iterator[StepCondition]:
     """Yield the induction steps which show that the loop `is_blocked` between calls."""
     for step in steps:
+        # The induction is on "the loop cannot iterate, unless it is running". It runs before the step if the step is
+        # one of its iterations, and after the step if the call continues with it.
         arguments = [OUTER_VARIABLES[x] if step.handler is loop else x for x in call_variables(loop)]
         running = (step.handler, step.move.next_loop)
         before, after = (_cannot_iterate(loop, arguments if one is loop else None) for one in running)

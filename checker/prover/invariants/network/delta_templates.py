@@ -2,6 +2,10 @@
 
 They relate the sender's variables to the full value that each receiver has decoded ("rebuilt") from the differences. A
 copy is a message to one destination, TO; the sender is ME. A slot is one stored variable, such as a matrix.
+
+For example, a sender may transmit only the items of its vector V that have changed since its last copy to d. Those
+say little by themselves, so the proof is about a wrapper (symexec/delta_encoding.py) whose copies also carry the
+decoded vector. The templates here say that this agrees with V, except in items that the next copy would carry.
 """
 
 from __future__ import annotations

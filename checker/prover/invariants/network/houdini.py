@@ -51,6 +51,7 @@ class ClauseCandidates:
         self, family: Family, samples: Sequence[InterpretationBatch], specialise: Callable[[smt.Term], smt.Term]
     ) -> None:
         self.family, self._context = family, specialise(family.context.term)
+        # TRUE comes first, so that the first column of the truth table marks all its rows.
         self._terms = [smt.TRUE, *(specialise(atom.term) for atom in family.atoms)]
         self._arguments_of_atom = [_arguments(atom.term) | _arguments(family.context.term) for atom in family.atoms]
         unseen = _find_unseen_cubes(*self._truth_masks(samples), family.size)
@@ -85,23 +86,32 @@ class ClauseCandidates:
                 yield Clause(self._cost(cube), self._to_conjunct(cube))
 
     def _to_conjunct(self, cube: Cube) -> Conjunct:
+        """Negate a cube: "never A and B and not C" becomes the clause "if A and B, then C"."""
         if cube not in self._conjuncts:
             bound, context, atoms, _ = self.family
             premises, conclusions = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
             violation = smt.and_(context.term, *(a.term for a in premises), *(smt.not_(a.term) for a in conclusions))
-            first, second = " and ".join(a.text for a in (context, *premises)), " or ".join(a.text for a in conclusions)
-            text = f"if {first}, then {second}" if conclusions else f"it never happens that {first}"
+            if_text, then_text = (
+                " and ".join(a.text for a in (context, *premises)),
+                " or ".join(a.text for a in conclusions),
+            )
+            text = f"if {if_text}, then {then_text}" if conclusions else f"it never happens that {if_text}"
             text = text.replace("{k} is not {d} and ", "").replace("{", "").replace("}", "")
             self._conjuncts[cube] = Conjunct(SYSTEM, smt.not_(smt.exists(bound, violation)), text)
         return self._conjuncts[cube]
 
 
 def _arguments(term: smt.Term) -> set[smt.Term]:
+    """Return the terms that occur as arguments of functions in the term."""
     return {x for read in smt.find_applications(term, term.symbols) for x in read.args}
 
 
 def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[Cube]:
-    """Yield the minimal combinations of at most `size` literals that occur in no sample."""
+    """Yield the minimal combinations of at most `size` literals that occur in no sample.
+
+    The search goes by length, and extends only the cubes that occur in some sample, since an extension of an unseen
+    cube is not minimal. `all_rows` and `masks` are the bit sets of `ClauseCandidates._truth_masks`.
+    """
     seen_cubes: dict[Cube, int] = {(): all_rows} if all_rows else {}
     yield from () if all_rows else [()]
     for length in range(1, size + 1):
@@ -113,6 +123,7 @@ def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[C
                 # A literal that excludes no sample adds nothing, to this cube or to any shorter part of it.
                 if joint != mask and (length < size or not joint):
                     longer = (*cube, literal)
+                    # Each part with one literal less must occur, and in more samples than the whole.
                     if all(seen_cubes.get(part, joint) != joint for part in combinations(longer, length - 1)):
                         if joint:
                             longer_seen_cubes[longer] = joint

@@ -4,6 +4,16 @@ The formulas of each call are evaluated on concrete values and compared with the
 a model with loops, each Python step must equal one move of the formulas followed by loop iterations. A `Handler` is a
 translated method, and a move is one step of it. A copy is a message to one destination, and a signal is a control
 message. An interpretation gives each function of the formulas a table of concrete values.
+
+The file has four parts:
+
+- `evaluate_steps` computes the steps that the formulas allow in one call.
+- `Observer` follows a run of the Python model, and turns its global states into tables.
+- `sample_protocol` takes the random runs, and `compare_calls` compares their calls with the formulas.
+- `IteratingObserver` splits a Python step that contains a loop into the steps of the formulas.
+
+Throughout, p is the process that is called, `arg` the packet offered to it or the message that it sends, and
+`target` what Python returned, which the formulas must reproduce.
 """
 
 from __future__ import annotations
@@ -135,6 +145,7 @@ COMPARED_RUNS = ((2, 6), (3, 7), (4, 7), (3, 8), (5, 4), (6, 2))
 RUNS = (*COMPARED_RUNS, *((3, 9), (4, 10), (4, 8)) * 14)
 """The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
 MAX_STEPS = 150
+"""A random run is cut off after this many steps, because signals and internal steps need not cease."""
 ONE_BY_ONE = "let each step of `internal` handle one message, or use `precede check`"
 ADVICE = dict.fromkeys((ONE_DELIVERY, DELIVERS_OWN_PACKET, ONE_ITERATION), ONE_BY_ONE)
 
@@ -324,6 +335,7 @@ def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | Receive
     sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
     for _ in range(MAX_STEPS):
         events: list[Any] = [*run.enabled_receives(), *run.enabled_internals()]
+        # A kind of step is given by its process, the sender of its packet, and whether that has no message.
         weights = [speed[e.process, getattr(e, "sender", 0), not getattr(e, "message", None)] for e in events]
         if sum(local.sent for local in run.locals.values()) < run.bounds.sends and not observer.is_in_rendezvous():
             send_weights = [len(e.dests) ** -unicast_bias * (4 if e.process == last_process else 1) for e in sends]
@@ -395,11 +407,13 @@ def sample_protocol(
         local[STATE].append(build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1])))
         for _, taken, p in checked_steps(observer, seed, samples, on_progress):
             states[processes] += [*observer.intermediate_states, observer.tabulate_state()]
+            # Single states and copies are sampled in the earlier runs only; global states in all.
             if seed < len(RUNS) // 2:
                 local[STATE].append(build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p])))
                 for packet, sent, _ in taken.transmitted:
                     if sent and isinstance(packet, Packet):
                         local[CONTROL].append(build_interpretation(protocol, processes, copy=(packet, sent.past)))
+    # The proof does not assume FIFO order for signals, so further runs remove the guesses that rely on it.
     for seed, run_bounds in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
         if protocol.signals and bounds.channel.startswith("fifo"):
             on_progress("taking runs in which signals overtake")
@@ -418,6 +432,7 @@ def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) 
     run, state = before.run, before.run.states[p]
     dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
     message = Message(p, run.locals[p].sent + 1, dests)
+    # Each call is (method, argument, Python's steps). For a packet the method is None, and is looked up below.
     calls: list[Any] = [("send", message, run.calls.send(state, message))]
     calls.append(("internal", None, run.calls.internal(p, state)))
     for transit in run.in_transit.values():
@@ -467,6 +482,8 @@ class IteratingObserver(Observer):
         self, handler: Handler, p: int, arg: Any, target: StepEffect, samples: Samples, seen: set[Any]
     ) -> Iterator[list[StepEffect]]:
         """Yield the ways in which a call of the handler and the iterations after it produce the `target` step."""
+        # Depth-first search: take one step of the formulas, subtract its packets and deliveries from the target, and
+        # let further iterations produce the `rest`. `seen` has the pairs (state, rest) that were tried.
         final, packets, messages = target
         sample = self.interpret_call(p, arg, target)
         for move in handler.moves:
@@ -498,6 +515,7 @@ class IteratingObserver(Observer):
         if not self.protocol.loops:
             return super().take(event)
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
+        # The step is taken in two forks: whole in `atomic`, to learn its result, and in parts in `stepwise`.
         self.intermediate_states, p, atomic, stepwise = (), event.process, self.fork(), self.fork()
         handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
         if not any(move.next_loop for move in handler.moves):
@@ -505,10 +523,14 @@ class IteratingObserver(Observer):
         packets, arg = [to_immutable(one.packet) for one in taken.transmitted], taken.taken or taken.message
         target = _to_effect(atomic.run.states[p], packets, taken.delivered)
         parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
-        steps = [Step(x, tuple(sorted(Counter(dict(some)).elements(), key=packets.index)), m) for x, some, m in parts]
+        steps = [
+            Step(state, tuple(sorted(Counter(dict(counts)).elements(), key=packets.index)), delivered)
+            for state, counts, delivered in parts
+        ]
         reproduced = [one for step in steps for one in step.packets]
         if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
             raise diagnose_mismatch(self, handler, p, arg, {target})
+        # Replay each part as a step of a stub model: the first as the event itself, the others as internal steps.
         for i, step in enumerate(steps):
             self.intermediate_states += (stepwise.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
             stepwise.run.calls = cast(ModelCalls, _StubCalls(self.run.calls, (step,) * (event.alternative + 1)))

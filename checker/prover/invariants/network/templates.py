@@ -1,15 +1,23 @@
 """Lists the statements from which the prover guesses an invariant about all processes and packets of a model.
 
-k, d, q and e are processes, and k.t and q.u are messages: k.t is message t of k. A guess is a short clause such as "if
-k.t was sent to d and is delivered at d, then k.t has arrived at d". Each of its parts is an `Atom`. A `Family` lists
-atoms that may share a clause; houdini.py combines them, and keeps the clauses that hold in the sampled runs.
+k, d, q and e are processes, and k.t and q.u are messages: k.t is message t of k. A copy is a message to one
+destination, a signal is a control message, and a slot is one stored variable.
 
-`generate_families` serves most models. `generate_queue_families`, in the second half of this file, serves those whose
-queue entries also store flags or numbers. It relates these fields to earlier messages, as in "if an entry of U has
-needs = False, then all earlier messages of its sender are delivered".
+A guess is a short clause such as "if k.t was sent to d and is delivered at d, then k.t has arrived at d". Each of
+its parts is an `Atom`. A `Family` has a context, here "k.t was sent to d", and lists the atoms that may follow it.
+houdini.py combines them, negated or not, and keeps the clauses that hold in the sampled runs. Z3 must then prove
+every clause that is used, so this file decides only which proofs are found, and cannot make one wrong.
 
-A copy is a message to one destination, a signal is a control message, and a slot is one stored variable. The key of a
-set or queue entry is the tuple of numbers and processes that identifies it; `hidden` parts of a key are wildcards.
+The model's own variables enter as `Relation`s. If each process buffers pairs (sender, number) in a set B, one atom
+is "B of d has (k, t)". The tuple that identifies an entry is its *key*. `hidden` parts of a key are wildcards: "B of
+d has (k, _)" means that some entry has the sender k.
+
+There are two entry points:
+
+- `generate_families` serves most models.
+- `generate_queue_families`, in the second half of this file, serves those whose queue entries also store flags or
+  numbers. It relates these fields to earlier messages, as in "if an entry of U has needs = False, then all earlier
+  messages of its sender are delivered".
 """
 
 from __future__ import annotations
@@ -78,14 +86,16 @@ class Relation(NamedTuple):
     def key_patterns(self) -> Iterator[tuple[list[Term], list[Term]]]:
         """Yield the keys that can be built from k, t and d, each with its wildcard variables."""
         takes = self.symbol.takes
-        others = [smt.variable(f"any{i}", sort) for i, sort in enumerate(takes)]
-        options = [{PROCESS: [k, d], INT: [t, x], BOOL: [smt.TRUE, smt.FALSE, x]}[x.sort] for x in others]
+        wildcards = [smt.variable(f"any{i}", sort) for i, sort in enumerate(takes)]
+        # The choices for each argument. The sender and the number of a stored Message can only be k and t.
+        options = [{PROCESS: [k, d], INT: [t, x], BOOL: [smt.TRUE, smt.FALSE, x]}[x.sort] for x in wildcards]
         if self.message is not None:
             options = [[x for x in some if x is not t] for some in options]
             options[self.message : self.message + 2] = [k], [t]
         keys = [list(key) for key in product(*options) if key.count(t) < 2]
-        keys += [[*others[: self.location_arity - 1], p, *others[self.location_arity :]] for p in (k, d)]
-        return ((key, [x for x in key if x in others]) for key in keys)
+        # Also "k (or d) has any entry", or for signals "any signal is in transit to k (or d)".
+        keys += [[*wildcards[: self.location_arity - 1], p, *wildcards[self.location_arity :]] for p in (k, d)]
+        return ((key, [x for x in key if x in wildcards]) for key in keys)
 
 
 def format_term(term: Term) -> str:
@@ -125,7 +135,8 @@ def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> It
 
 
 def _format_entry(shape: Shape, names: Sequence[str]) -> str:
-    text = format_shape(shape, iter(["\0"] * len(names)))
+    """Format an entry with these names for its key. Its braces become <>, since braces mark an atom's variables."""
+    text = format_shape(shape, iter(["\0"] * len(names)))  # \0 holds the place of a name
     return text.replace("{", "<").replace("}", ">").replace("\0", "{}").format(*names)
 
 
@@ -133,27 +144,28 @@ def _comparison_atoms(protocol: SymbolicProtocol, skipped: Container[Symbol]) ->
     """Yield comparisons of the counters and vectors of k and d, and of the scalars on the copy."""
     for slot in (slot for slot in find_slots(protocol.state, STATE, STATE) if slot.symbol not in skipped):
         for p, other in ((k, d), (d, k)) if slot.symbol.takes in ((), (PROCESS,)) and slot.present is smt.TRUE else ():
-            at = [other] * len(slot.symbol.takes)
-            x = global_symbol(slot.symbol)(p, *at)
-            text = f"{slot.describe(list(map(format_term, at)))} of {format_term(p)} is"
-            if x.sort == PROCESS:
-                yield Atom(eq(x, other), f"{text} {format_term(other)}")
-            if x.sort == INT:
+            # A vector of one of the two processes is read at the other: V[d] of k, and V[k] of d.
+            index = [other] * len(slot.symbol.takes)
+            stored = global_symbol(slot.symbol)(p, *index)
+            text = f"{slot.describe(list(map(format_term, index)))} of {format_term(p)} is"
+            if stored.sort == PROCESS:
+                yield Atom(eq(stored, other), f"{text} {format_term(other)}")
+            if stored.sort == INT:
                 for n in range(3):  # a counter is most often tested for being 0
-                    yield Atom(le(smt.constant(n), x), f"{text} at least {n}", 1.3 if n == 1 else 2.3)
-            if x.sort == INT and (at or p is k):
-                yield Atom(le(t, x), text + " at least {t}", 1.1)
-                yield Atom(lt(t, x), text + " above {t}", 2.1)
-                yield Atom(le(x, KNOWN(k, k)), text + " at most the count of messages of {k}", 2.1)
-            if x.sort == INT and at:
+                    yield Atom(le(smt.constant(n), stored), f"{text} at least {n}", 1.3 if n == 1 else 2.3)
+            if stored.sort == INT and (index or p is k):
+                yield Atom(le(t, stored), text + " at least {t}", 1.1)
+                yield Atom(lt(t, stored), text + " above {t}", 2.1)
+                yield Atom(le(stored, KNOWN(k, k)), text + " at most the count of messages of {k}", 2.1)
+            if stored.sort == INT and index:
                 place = " at least the place of {k}.{t} among the messages of {k} to {d}"
-                yield Atom(and_(sent(k, t, d), le(COUNT_TO(k, t, d), x)), text + place, 2.2)
+                yield Atom(and_(sent(k, t, d), le(COUNT_TO(k, t, d), stored)), text + place, 2.2)
                 count = COUNT_TO(k, KNOWN(k, k), d)
-                yield Atom(le(x, count), text + " at most the count of messages of {k} to {d}", 2.2)
+                yield Atom(le(stored, count), text + " at most the count of messages of {k} to {d}", 2.2)
     for slot in (slot for slot in find_slots(protocol.control, CONTROL, CONTROL) if not slot.symbol.takes):
-        x, text = global_symbol(slot.symbol)(k, t, d), "{k}.{t} has left for {d} with " + slot.text
-        for value in (smt.TRUE, smt.FALSE) if x.sort == BOOL else ():
-            yield Atom(and_(TRANSMITTED(k, t, d), eq(x, value)), f"{text} = {format_term(value)}")
+        stored, text = global_symbol(slot.symbol)(k, t, d), "{k}.{t} has left for {d} with " + slot.text
+        for value in (smt.TRUE, smt.FALSE) if stored.sort == BOOL else ():
+            yield Atom(and_(TRANSMITTED(k, t, d), eq(stored, value)), f"{text} = {format_term(value)}")
 
 
 DELIVERED = Atom(delivered(k, t, d), "{k}.{t} is delivered at {d}", 0.8)
@@ -167,12 +179,18 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
     protocol, skipped = conditions.protocol, conditions.redundant_fields
     copy_atoms, queue_patterns, differ = [DELIVERED, *_comparison_atoms(protocol, skipped)], [], not_(eq(k, d))
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
+    # An atom that no sample tells from a simpler one adds nothing: without buffers, "has arrived" is "is delivered".
     copy_atoms += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
     if protocol.relays:
+        # Process 1 is the only one that the atoms name. It stands for a fixed relay, such as a sequencer.
         about_process_1 = [equality_atom(p, smt.FIRST_PROCESS) for p in (k, d)]
         about_process_1 += [x.rename({d: smt.FIRST_PROCESS}) for x in (HAS_LEFT, HAS_ARRIVED)]
-        by = [Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)]
-        yield Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *about_process_1, *by])
+        transmitted_by = [
+            Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)
+        ]
+        yield Family(
+            (k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *about_process_1, *transmitted_by]
+        )
         copy_atoms += about_process_1
     elif HAS_LEFT in copy_atoms or HAS_ARRIVED in copy_atoms:
         n, p = smt.fresh(INT), smt.fresh(PROCESS)
@@ -191,6 +209,7 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
     was_sent = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
     is_last = Atom(eq(t, KNOWN(k, k)), "{k}.{t} is the latest message of {k}", 1.4)
     distinct_processes = Atom(differ, "{k} is not {d}", 0)
+    # Clauses of up to three atoms draw on all atoms; those of four, and the pair families, only on the common ones.
     if any(atom.cost >= RARE_COST for atom in copy_atoms):
         yield Family((k, d, t), distinct_processes, [SENT, was_sent, is_last, *copy_atoms])
     copy_atoms = [atom for atom in copy_atoms if atom.cost < RARE_COST]
@@ -205,45 +224,57 @@ def _pair_families(
 
     `copy_atoms` are about the copy of k.t to d. `queue_patterns` are the keys, with wildcards, of its queue entries.
     """
-    protocol, apart = conditions.protocol, not_(eq(k, d))
+    protocol, k_is_not_d = conditions.protocol, not_(eq(k, d))
     about_processes = [atom for atom in copy_atoms if t not in atom.term.free]
+    # A copy, and a process q that has its message in its causal past.
     is_known = and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k)))
     knows = Atom(is_known, SENT.text + " and another process {q} knows of it")
-    direct = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
-    atoms = _deduplicate(*copy_atoms, direct, equality_atom(q, d), *(a.rename({d: q}) for a in about_processes))
+    told_directly = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
+    atoms = _deduplicate(*copy_atoms, told_directly, equality_atom(q, d), *(a.rename({d: q}) for a in about_processes))
     yield Family((k, t, d, q), knows, atoms)
+    # Two related copies: the second is of a later message of k, of the same message, or of a causally later message of
+    # another sender. Renaming with `to_second` turns an atom about the first copy into one about the second.
     in_past = and_(not_(eq(q, k)), le(t, CLOCK(q, u, k)))
-    for names, term, text in (
+    for to_second, term, text in (
         ({t: u, d: e}, lt(t, u), "before {k}.{u} to {e}"),
         ({d: e}, not_(eq(d, e)), "and to another process {e}"),
         ({k: q, t: u, d: e}, in_past, "in the past of {q}.{u} of another sender to {e}"),
     ):
-        context = Atom(and_(SENT.term, SENT.rename(names).term, term), f"{SENT.text} {text}", 0.9 + len(names) / 10)
-        relating = [equality_atom(d, e), *(_behind_atom(*order, names) for order in queue_patterns)]
+        context = Atom(
+            and_(SENT.term, SENT.rename(to_second).term, term), f"{SENT.text} {text}", 0.9 + len(to_second) / 10
+        )
+        relating = [equality_atom(d, e), *(_behind_atom(*order, to_second) for order in queue_patterns)]
         tracks_order = conditions.is_fifo and not conditions.is_prompt
         receivers = (d, smt.FIRST_PROCESS) if protocol.relays else (d,)  # only process 1 can be a fixed relay
         for to in receivers if tracks_order else ():
-            later = names.get(k, k), names.get(t, t)
+            later = to_second.get(k, k), to_second.get(t, t)
             words = f"{{k}}.{{t}} left for {format_term(to)} before {'.'.join(map(format_term, later))} did"
             relating.append(Atom(OLDER(k, t, *later, to), words))
-        if k in names:  # the messages have different senders
+        if k in to_second:  # the messages have different senders
             relating += [equality_atom(k, e), equality_atom(q, d)]
-        atoms = _deduplicate(*copy_atoms, *(a.rename(names) for a in copy_atoms), *relating)
-        yield Family((k, t, d, *names.values()), context, atoms)
+        atoms = _deduplicate(*copy_atoms, *(a.rename(to_second) for a in copy_atoms), *relating)
+        yield Family((k, t, d, *to_second.values()), context, atoms)
+    # How far a copy has come (its stage), against the variables of any two processes.
     with_two_processes = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
     stages = [atom for atom in copy_atoms if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
     yield Family(
         (k, t, d, q, e), with_two_processes, [*stages, *(atom.rename({k: q, d: e}) for atom in about_processes)], 2
     )
+    # The stages of two copies from different senders, causally related or not.
     second, *its_stages = (atom.rename({k: q, t: u, d: e}) for atom in (SENT, *stages))
     two_senders = and_(SENT.term, not_(eq(k, q)), second.term)
     unrelated = Atom(two_senders, SENT.text + " and {q}.{u} of another sender to {e}", 1.8)
     yield Family((k, t, d, q, u, e), unrelated, [*stages, *its_stages], 2)
-    three = Atom(and_(apart, not_(eq(k, e)), not_(eq(d, e))), "{k}, {d} and {e} differ", 0.9)
-    yield Family((k, d, e), three, _deduplicate(*about_processes, *(atom.rename({d: e}) for atom in about_processes)))
-    both = Atom(and_(apart, not_(eq(q, e))), "{k} is not {d}, {q} is not {e}", 1.5)
+    # No message, only variables: of k towards two other processes, and then of two pairs of processes.
+    three_processes = Atom(and_(k_is_not_d, not_(eq(k, e)), not_(eq(d, e))), "{k}, {d} and {e} differ", 0.9)
+    yield Family(
+        (k, d, e), three_processes, _deduplicate(*about_processes, *(atom.rename({d: e}) for atom in about_processes))
+    )
+    two_channels = Atom(and_(k_is_not_d, not_(eq(q, e))), "{k} is not {d}, {q} is not {e}", 1.5)
     others = (atom.rename({k: q, d: e}) for atom in about_processes)
-    yield Family((k, d, q, e), both, _deduplicate(*about_processes, *others, equality_atom(k, q), equality_atom(d, e)))
+    yield Family(
+        (k, d, q, e), two_channels, _deduplicate(*about_processes, *others, equality_atom(k, q), equality_atom(d, e))
+    )
 
 
 def equality_atom(a: Term, b: Term) -> Atom:
@@ -272,20 +303,24 @@ def key_equality_family(protocol: SymbolicProtocol, relation: Relation) -> Famil
 def _head_atom(relation: Relation, key: list[Term], hidden: list[Term]) -> Atom:
     """Return the atom "this entry is the head of its queue"."""
     assert relation.ahead
-    other = [smt.fresh(x.sort) for x in key[1:]]
-    behind = exists(other, and_(relation.symbol(key[0], *other), relation.ahead(key[0], *other, *key[1:])))
+    other_key = [smt.fresh(x.sort) for x in key[1:]]
+    has_entry_ahead = exists(
+        other_key, and_(relation.symbol(key[0], *other_key), relation.ahead(key[0], *other_key, *key[1:]))
+    )
     text = relation.contains(key, hidden).text + " as its head"
-    return Atom(exists(hidden, and_(relation.symbol(*key), not_(behind))), text, 1.5)
+    return Atom(exists(hidden, and_(relation.symbol(*key), not_(has_entry_ahead))), text, 1.5)
 
 
 def _behind_atom(relation: Relation, key: list[Term], hidden: list[Term], names: dict[Term, Term]) -> Atom:
     """Return the atom "this entry is not ahead of the one with the renamed variables"."""
     assert relation.ahead
-    more = {x: smt.fresh(x.sort) for x in hidden}
-    later = [key[0], *((names | more).get(x, x) for x in key[1:])]
+    new_wildcards = {x: smt.fresh(x.sort) for x in hidden}
+    later = [key[0], *((names | new_wildcards).get(x, x) for x in key[1:])]
     term = and_(relation.symbol(*key), relation.symbol(*later), not_(relation.ahead(*key, *later[1:])))
-    _, _, entry = relation.contains(later, list(more.values())).text.partition(" has ")
-    return Atom(exists([*hidden, *more.values()], term), f"{relation.contains(key, hidden).text} behind {entry}")
+    _, _, entry = relation.contains(later, list(new_wildcards.values())).text.partition(" has ")
+    return Atom(
+        exists([*hidden, *new_wildcards.values()], term), f"{relation.contains(key, hidden).text} behind {entry}"
+    )
 
 
 WAS_SENT = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
@@ -293,10 +328,15 @@ ALWAYS = Atom(smt.TRUE, "{k} is not {d}", 0)
 """The trivial context. `ClauseCandidates` omits its description."""
 NOT_PREVIOUS = "is neither 0 nor the number of an earlier message to {d}"
 LATER_MESSAGE, OTHER_SENDER = {t: u, d: e}, {k: q, t: u, d: e}
+"""Renamings that turn a statement about the copy of k.t to d into one about that of k.u, or of q.u, to e."""
 
 
 class Mention(NamedTuple):
-    """A place that refers to the message k.t: its copy, a signal, or an entry as in "U of k has (k.t, _)"."""
+    """A place that refers to the message k.t: its copy, a signal, or an entry as in "U of k has (k.t, _)".
+
+    A message moves through such places: a queue at its sender, the network, a buffer at its receiver. The families
+    below say where it can be, and what the fields stored with it there tell about other messages.
+    """
 
     atom: Atom  # says that the place exists: `symbol(*key)`, for some values of `hidden`
     symbol: Symbol
@@ -335,6 +375,7 @@ def _field_name(slot: Slot) -> str:
 
 
 def _key_names(shape: Entries | None) -> list[str]:
+    """Return for each part of an entry's key the name of the field that it comes from."""
     if shape is None or not isinstance(shape.item, Fields):
         return []
     names = field_names(shape.item.kind)
@@ -348,6 +389,7 @@ def has_entry_fields(conditions: NetworkConditions) -> bool:
 
 
 def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
+    """Return the slots that an entry of this collection stores besides its key."""
     slots = find_slots(conditions.protocol.state, STATE, STATE)
     own = (slot for slot in slots if slot.symbol not in conditions.redundant_fields)
     return [slot for slot in own if global_symbol(slot.symbol).name.startswith(f"{entries.name}.entry")]
@@ -394,12 +436,13 @@ def _is_previous(number: Term) -> Term:
 def _invalid_number_atoms(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
     """Yield atoms that are often never true: two numbers for one process, or a number not yet issued."""
     x, y = smt.fresh(INT), smt.fresh(INT)
-    for has, name in one.fields_of_sort(BOOL, d, x):
-        has_two = and_(has, smt.substitute(has, {x: y}), lt(x, y))
+    # A field that is a set of pairs (process, number), such as the previous message to each destination.
+    for has_pair, name in one.fields_of_sort(BOOL, d, x):
+        has_two = and_(has_pair, smt.substitute(has_pair, {x: y}), lt(x, y))
         yield one.satisfying(has_two, f"with two pairs ({{d}}, _) in {name}", [x, y])
-        has_none = and_(DEST(k, t, d), not_(exists([x], has)))
+        has_none = and_(DEST(k, t, d), not_(exists([x], has_pair)))
         yield one.satisfying(has_none, f"with no pair for a destination {{d}} in {name}")
-        has_wrong = and_(has, not_(_is_previous(x)))
+        has_wrong = and_(has_pair, not_(_is_previous(x)))
         yield one.satisfying(has_wrong, f"with a number for {{d}} in {name} that {NOT_PREVIOUS}", [x])
     for number, name in one.fields_of_sort(INT):
         yield one.satisfying(not_(_is_previous(number)), f"where {name} {NOT_PREVIOUS}")
@@ -421,8 +464,8 @@ def _number_below_t_atoms(one: Mention, p: Term) -> Iterator[Atom]:
     yield from (one.satisfying(lt(number, t), f"with {name} below {{t}}") for number, name in one.fields_of_sort(INT))
     for number, name in one.fields_of_sort(INT, p):
         yield one.satisfying(lt(number, t), f"with {name}[{P}] below {{t}}")
-    for has, name in one.fields_of_sort(BOOL, p, x):
-        yield one.satisfying(and_(has, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
+    for has_pair, name in one.fields_of_sort(BOOL, p, x):
+        yield one.satisfying(and_(has_pair, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
 
 
 def _successor_entry(mention: Mention) -> tuple[Mention, Term]:
@@ -433,7 +476,11 @@ def _successor_entry(mention: Mention) -> tuple[Mention, Term]:
 
 
 def _no_older_successor_atoms(mention: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
-    """Yield the atoms "the sender has no entry for a successor of k.t numbered below this mention"."""
+    """Yield the atoms "the sender has no entry for a successor of k.t numbered below this mention".
+
+    A successor is a later message of k. If a process numbers the entries that it receives, a queued message can
+    store that counter to say "wait for the entries before me". `received` has the mentions at a receiver.
+    """
     for (number, name), (entry, follows) in product(mention.fields_of_sort(INT), map(_successor_entry, received)):
         message_number, *_ = entry.hidden
         for place, its_name in _wildcard_numbers(entry):
@@ -462,14 +509,15 @@ def _is_message_or_zero(number: Term, sender: Term, receiver: Term, top: Term) -
 
 def _waiting_families(conditions: NetworkConditions, mention: Mention, queues: Sequence[Mention]) -> Iterator[Family]:
     """Yield templates for Delivery: why an entry at the sender waits, and that it waits only for its own past."""
+    # An anomaly should never occur, so it is a clause by itself. Of the reasons to wait, one or two should apply.
     p, reasons, anomalies = smt.fresh(PROCESS), [], []
-    for x, name in mention.fields_of_sort(INT, p):
-        is_invalid = not_(_is_message_or_zero(x, p, k, CLOCK(k, t, p)))
+    for item, name in mention.fields_of_sort(INT, p):
+        is_invalid = not_(_is_message_or_zero(item, p, k, CLOCK(k, t, p)))
         text = f"where an item of {name} is neither 0 nor an earlier message to {{k}}"
         anomalies.append(mention.satisfying(is_invalid, text, [p]))
-        anomalies.append(mention.satisfying(le(t, x), f"where an item of {name} is at least {{t}}", [p]))
-        for y, text in _counters(conditions, k, q):
-            is_above = lt(smt.substitute(y, {q: p}), x)
+        anomalies.append(mention.satisfying(le(t, item), f"where an item of {name} is at least {{t}}", [p]))
+        for counter, text in _counters(conditions, k, q):
+            is_above = lt(smt.substitute(counter, {q: p}), item)
             reasons.append(mention.satisfying(is_above, f"with {name}[q] above {text} for some q", [p]))
     reasons += [_for_earlier_message(other.atom) for other in queues]
     yield Family((k, t, d), ALWAYS._replace(cost=2), anomalies, 1)
@@ -559,7 +607,11 @@ def _knowledge_family(conditions: NetworkConditions, received: Sequence[Mention]
 
 
 def _blocker_families(queues: Sequence[Mention], received: Sequence[Mention]) -> Iterator[Family]:
-    """Yield the templates for what holds back a message q.u that has the undelivered k.t in its past."""
+    """Yield the templates for what holds back a message q.u that has the undelivered k.t in its past.
+
+    `queues` has the mentions in queues of a sender, and `received` those in the state of a receiver. A blocker is a
+    fact about q.u that bears on whether it can overtake k.t, such as a number that its queue entry waits for.
+    """
     queued_at_q = [one.rename(OTHER_SENDER) for one in queues]
     blockers = [HAS_LEFT.rename(OTHER_SENDER)]
     for one in queued_at_q:

@@ -100,6 +100,7 @@ class View(NamedTuple):
         """Return the view after the sender has sent its message NUMBER."""
         known, seen, covered = self.past
 
+        # A message waits for the earlier ones of its sender, and for the awaited ones of the other processes.
         def waits_for(k: Term) -> Term:
             return ite(eq(k, sender), known(k), self.awaited.known(k))
 
@@ -115,6 +116,7 @@ class View(NamedTuple):
         past, awaited = _combine(maximum, self.past, sent.past), _combine(maximum, self.awaited, sent.awaited)
 
         def seen_by_me(k: Term) -> Term:
+            # ME knows best what it has delivered, so the sender's view adds nothing here but the copy itself.
             return ite(eq(k, SENDER), maximum(self.past.seen(k, ME), NUMBER), self.past.seen(k, ME))
 
         return View(
@@ -137,11 +139,13 @@ class View(NamedTuple):
             yield forall([k], and_(le(ZERO, part.known(k)), le(part.known(k), known(k))))
             for count in (part.seen(k, d), part.covered(k, d)):
                 yield forall([k, d], and_(le(ZERO, count), le(count, part.known(k))))
+        # A process has seen all its own messages; of another's, the latest that it has seen went to it.
         is_message = or_(eq(seen(k, d), ZERO), DEST(k, seen(k, d), d))
         yield forall([k, d], ite(eq(k, d), eq(seen(k, d), known(k)), is_message))
         yield forall([k, d], le(self.awaited.seen(k, d), seen(k, d)))
         yield forall([k], le(ZERO, self.events(k)))
         yield forall([k, t, d], implies(self.delivered(k, t, d), self.past.has_message_to(k, t, d)))
+        # What a known event depends on, and the past of a known message, are known too.
         happened = le(u, self.events(q))
         yield forall([q, u, k, t], implies(and_(happened, DEPENDS(q, u, k, t)), le(t, known(k))))
         yield forall([q, u, k], implies(happened, le(HIGHEST(q, u, k), known(k))))
@@ -155,6 +159,7 @@ def _is_current_message(sender: Term, k: Term, t: Term) -> Term:
 
 def view_symbols(holder: str) -> list[Symbol]:
     """Return the uninterpreted functions for the view of a state, or of a copy."""
+    # The names and arities, in the order of `View.functions`.
     sizes = {"known": 1, "last seen": 2, "waited for": 2}
     sizes |= {f"awaited and {name}": size for name, size in sizes.items()} | {"events": 1}
     counters = [Symbol(f"{name} of {holder}", (PROCESS,) * size, INT) for name, size in sizes.items()]
@@ -256,6 +261,7 @@ def weak_axioms(step: str, load: str) -> list[Term]:
     highest, highest_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
     found = [
         *base.step_axioms("start", load),
+        # Events and messages are numbered from 1; HIGHEST and HIGHEST_TO bound the dependencies of an event.
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), and_(lt(ZERO, u), lt(ZERO, t)))),
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, highest))),
         forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, highest_to))),
@@ -266,6 +272,7 @@ def weak_axioms(step: str, load: str) -> list[Term]:
     ]
     if step not in ("send", "receive"):
         return found
+    # The message that is sent or received is its sender's next, and records the sender's view at that time.
     sender, sender_view = (ME, STATE_VIEW) if step == "send" else (SENDER, COPY_VIEW)
     old_count = COUNT_TO(sender, sender_view.past.known(sender), d)
     found += [
@@ -284,6 +291,7 @@ def weak_axioms(step: str, load: str) -> list[Term]:
         DEST(SENDER, NUMBER, ME),
         smt.not_(STATE_VIEW.delivered(SENDER, NUMBER, ME)),
         and_(le(ZERO, COPY_DEPENDS_ON), le(COPY_DEPENDS_ON, COPY_VIEW.events(SENDER))),
+        # The sender knows no more about ME than ME does.
         le(COPY_VIEW.past.known(ME), STATE_VIEW.past.known(ME)),
         le(COPY_VIEW.events(ME), STATE_VIEW.events(ME)),
         forall([k], le(COPY_VIEW.past.seen(k, ME), STATE_VIEW.past.seen(k, ME))),

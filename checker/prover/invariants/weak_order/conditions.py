@@ -3,6 +3,10 @@
 The proof follows a `Plan`, which says for which messages a copy waits. ME takes the step; k.t is message t of k. A copy
 is a message to one destination; a direct model has no buffers, relays or control messages. Under semantic order a copy
 waits only for what it depends on. A barrier is an event that makes its whole causal past "awaited".
+
+For example, a plan may say "the guard enforces FIFO order, and a copy waits for the messages that its sender had
+delivered". `_plan_conditions` show that the guard of `receive` is false until that is so. All other conditions may
+then assume it of each delivery, just as the base theory assumes causal order.
 """
 
 from __future__ import annotations
@@ -53,22 +57,28 @@ class WeakConditions(Theory):
         self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in weak.weak_axioms(step, load)])
         self._at_delivery: tuple[Term, ...] = (IN_FIFO_ORDER,) if plan.in_order else ()
         self._at_delivery += (weak.has_delivered_up_to(WAIT_RULES[plan.waits]),) if plan.waits else ()
+        # The model is ready if its guard holds for some dependency. The two instances (none, and the latest event) add
+        # nothing logically; they give Z3 values to try.
         guard_instances = (smt.substitute(receive.guard, {DEPENDS_ON: x}) for x in (smt.ZERO, STATE_VIEW.events(ME)))
         self._ready = smt.or_(*guard_instances, smt.exists([DEPENDS_ON], receive.guard))  # the model accepts the copy
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
+        # Liveness: a copy is accepted once the messages to ME in its past are delivered.
         is_undelivered = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
-        all_arrived: tuple[Term, ...] = (smt.forall([k, t], smt.not_(is_undelivered)),)
+        past_is_delivered: tuple[Term, ...] = (smt.forall([k, t], smt.not_(is_undelivered)),)
         if plan.in_order:
-            all_arrived = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known))
-        accepts = at_step(receive, all_arrived, self._ready, WAITS_NO_LONGER)
+            past_is_delivered = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known))
+        accepts = at_step(receive, past_is_delivered, self._ready, WAITS_NO_LONGER)
         goals = dict.fromkeys(("Delivery", "NoNeedlessDelay"), accepts)
         if algorithm.semantic:
-            needed = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
-            too_early = (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t))
+            # Under semantic order, a copy must wait exactly while a message on which it depends is missing.
+            dependency_is_missing = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
+            too_early = (*self._at_delivery, dependency_is_missing, *instantiation_hints(receive.guard.symbols, k, t))
             text, blocked = "on which it depends", smt.not_(receive.guard)
             goals["CausalOrder"] = at_step(receive, too_early, blocked, f"a copy waits for the messages {text}")
-            met = smt.not_(smt.exists([k, t], needed))
-            goals["NoNeedlessDelay"] = at_step(receive, (met,), self._ready, f"a copy waits only for messages {text}")
+            dependencies_are_met = smt.not_(smt.exists([k, t], dependency_is_missing))
+            goals["NoNeedlessDelay"] = at_step(
+                receive, (dependencies_are_met,), self._ready, f"a copy waits only for messages {text}"
+            )
         assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
         shared_goals = [*self._plan_conditions(bounds.channel), *self._side_conditions()]
         self.goals = {name: [*([goals[name]] if name in goals else []), *shared_goals] for name in names}
@@ -88,18 +98,18 @@ class WeakConditions(Theory):
         blocked = smt.not_(receive.guard)
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         if waits:
-            last = []
+            last_missing = []
             if waits == AWAITED:
-                last = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)]
-            too_early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last)
+                last_missing = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)]
+            too_early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last_missing)
             yield at_step(receive, too_early, blocked, f"a copy waits for {waits}")
         if waits and in_order == "channel" and channel == "fifo":
             yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
         elif in_order and not fifo:
             latest = LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)
-            previous = instantiation_hints(receive.guard.symbols, SENDER, latest)
+            hints = instantiation_hints(receive.guard.symbols, SENDER, latest)
             text = "a copy waits for the earlier ones of its sender"
-            yield at_step(receive, (smt.not_(IN_FIFO_ORDER), *previous), blocked, text)
+            yield at_step(receive, (smt.not_(IN_FIFO_ORDER), *hints), blocked, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
         """Yield the obligations of the translation, and the condition that an event depends only on an earlier one."""
@@ -122,6 +132,7 @@ class WeakConditions(Theory):
             assumed = list(self._step_hypotheses(action))
             if is_copy:
                 assumed.append(DEST(ME, NUMBER, TO))
+            # A conjunct about dependencies needs the definition of those of the new event.
             if used := formula.symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO} if action.name != "start" else None:
                 assumed += [one for one in weak.dependency_axioms(action.name) if one.symbols & used]
             yield at_step(action, tuple(assumed), smt.expand(formula, after), conjunct.text)

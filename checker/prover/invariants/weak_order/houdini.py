@@ -67,11 +67,15 @@ class WeakSearch(InvariantSearch):
             found = [CandidateGenerator(x, interpretations[x.holder], load, on_progress, templates(x)) for x in slots]
             return _PreparedPlan(plan, interpretations, found)
 
-        options = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
-        self.plan, interpretations, generators = max(options, key=lambda one: _count_exact_slots(one.generators))
+        prepared_plans = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
+        self.plan, interpretations, generators = max(prepared_plans, key=lambda one: _count_exact_slots(one.generators))
+        # Under semantic order, further candidates describe dependencies. Each list goes from strong to weak, and
+        # `candidates` offers the first of each that has not been dropped.
         nonzero_slots, barriers = [one.slot for one in generators if one.values.any()], self.plan.barriers
-        lists = dependency_candidates(algorithm, barriers, nonzero_slots) if algorithm.semantic else ()
-        self._dependencies = [[c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in lists]
+        candidate_lists = dependency_candidates(algorithm, barriers, nonzero_slots) if algorithm.semantic else ()
+        self._dependencies = [
+            [c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in candidate_lists
+        ]
         self._builder = InterpretationBuilder(EventGraph(problem.calls, algorithm, self.bounds.processes), barriers)
         conditions = WeakConditions(algorithm, self.bounds, self.plan, list(map(property_name, problem.properties)))
         super().__init__(conditions, generators, hints, on_progress, effort, deadline)
@@ -109,6 +113,7 @@ class WeakSearch(InvariantSearch):
         variables = {path: (name, shape) for name, (_, path, shape) in state_variables(self.algorithm.state).items()}
         events = []
         for name, test in (("send", send), ("internal event", internal)):
+            # The test of a barrier is shown as a TLA+ expression, on one line and without the "==" of a definition.
             writer = DefinitionWriter(variables, {ME: "i", DEPENDS_ON: "depends_on"}, "", ())
             words = writer.format_definition("", test).split()[1:]
             if test is smt.TRUE:
@@ -122,5 +127,6 @@ class WeakSearch(InvariantSearch):
 
 
 def _count_exact_slots(generators: Sequence[CandidateGenerator]) -> int:
+    """Count the slots that have candidates, all of which are equations: the measure of how well a plan fits."""
     conjuncts = (one.select_strongest(()) for one in generators)
     return sum(all(c.template and c.template.op == "=" for c in some) for some in conjuncts if some)

@@ -56,6 +56,7 @@ class EventNode:
         self.depends_on, self.send_node = depends_on, send_node
         self.timeline: tuple[EventNode, ...] = (*(before.timeline if before else ()), self)
         """The nodes of this process up to this one, indexed by event number."""
+        # An event depends directly on the event that it names, and a delivery also on its send.
         sources = [x for x in (before and before.timeline[depends_on], send_node) if x]
         own = [sent.message] if sent else []
         self.dependencies: frozenset[Any] = frozenset(own).union(*(x.dependencies for x in sources))
@@ -268,7 +269,10 @@ class WeakSamples(Samples):
         }
 
     def find_plans(self, algorithm: SymbolicAlgorithm, channel: str) -> list[Plan]:
-        """Return the plans that predict exactly when the model lets a copy wait in these runs; at least one plan."""
+        """Return the plans that predict exactly when the model lets a copy wait in these runs; at least one plan.
+
+        Plans that make the same predictions count as one, and the first is kept.
+        """
         in_order = "channel" if channel == "fifo-delivery" or not any(walk.broke_fifo for walk in self.walks) else ""
         if all(offer.in_fifo_order for walk in self.walks for offer in walk.offers if offer.ready):
             in_order = "guard"
@@ -291,6 +295,7 @@ class WeakSamples(Samples):
                     count = builder.tables_before(walk.graph.node_of_send(sent)).awaited.known
                 elif WAIT_RULES[waits](ME) is not smt.ZERO:
                     count = {(k,): t for (k, d), t in tabulate_seen(sent.past).items() if d == sent.message.sender}
+                # By the rule, the copy is ready if each missing message k.t is later than those that it waits for.
                 if offer.ready != all(count.get((k,), 0) < t for k, t in offer.missing):
                     return None
                 predictions.append(frozenset(count.items()))
@@ -319,6 +324,7 @@ def _candidate_barriers(algorithm: SymbolicAlgorithm) -> Iterator[Barriers]:
     sends, internals = (find_predicates(step, STATE, (ME, DEPENDS_ON)) for step in (algorithm.send, algorithm.internal))
     internals = [smt.FALSE, smt.TRUE, *internals] if algorithm.internal else [smt.FALSE]
     for send, internal in product([smt.TRUE, *sends], internals) if algorithm.semantic else ():
+        # A barrier's own message is awaited at once by nobody, by its sender, or by its receivers too.
         yield from (Barriers(send, internal, *own) for own in ((False, False), (True, False), (True, True)))
 
 
@@ -381,6 +387,7 @@ class WeakWalk(RandomWalk):
             if steps:
                 return InternalEvent(p, rng.randrange(len(steps)))
         receives: Any = run.enabled_receives()
+        # One receipt is offered once for each possible dependency; these alternatives share its weight.
         alternatives = Counter(e[:2] for e in receives)
         speeds = [(self.speed[e.message[0], e.process] / 10) ** 3 / alternatives[e[:2]] for e in receives]
         send = self._choose_send() if rng.random() < 1 / (1 + sum(speeds) * self.receive_bias) else None
@@ -391,6 +398,7 @@ class WeakWalk(RandomWalk):
         if not self.algorithm.semantic or action.name == "start" or not self.compares:
             return super()._compare(action, p, steps, **inputs)
         interpretation = build_interpretation(self.algorithm, self.process_count, self._state_and_past(p), **inputs)
+        # The guard must hold of exactly the dependencies that Python offers, also just outside their range.
         offered = [step.depends_on for step in steps]
         if len(set(offered)) < len(offered):
             what = f"{action.name} gives two alternatives with the same depends_on"

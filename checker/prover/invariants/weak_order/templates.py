@@ -3,6 +3,10 @@
 Each template proposes what a stored number or set entry (a slot) represents. A barrier is an event after which messages
 wait for its whole causal past; the messages in that past are "awaited". k.t is message t of process k. A copy is a
 message to one destination. Capitals such as K and D are the printed names of the variables k and d.
+
+For example, "D[k][d] is the count of awaited messages of k to d". Under semantic order each event names an earlier
+one on which it depends, and a slot may also be "the latest message of k that the copy depends on". Templates are
+only guesses: base/candidates.py keeps those that hold in the sampled runs, and Z3 proves the ones that are used.
 """
 
 from __future__ import annotations
@@ -98,6 +102,7 @@ class WeakTemplates:
         yield Template(smt.TRUE, "always")
         if self.has_barriers and slot.holder == CONTROL:
             yield Template(IS_BARRIER, "the send is a barrier")
+        # An integer index t may be a count.
         for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._count_templates()):
             yield Template(within(t, term), f"{T} is from 1 to {text}")
             yield Template(and_(le(smt.ZERO, t), le(t, term)), f"{T} is from 0 to {text}")
@@ -105,6 +110,7 @@ class WeakTemplates:
         for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._integer_templates()):
             if len(slot.axes(PROCESS)) > 1 and slot.present is smt.TRUE:
                 yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+        # Or, together with a process index k, it may name the message k.t.
         for (t, T), (k, K) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
             M, any_process = f"{K}.{T}", smt.fresh(PROCESS)
             yield from (Template(self._depends(u, k, t), f"{x} {M}") for u, x in self._dependent_events() if u is not t)
@@ -130,10 +136,10 @@ class WeakTemplates:
                 yield Template(and_(self._depends(u, k, t), DEST(k, t, d)), f"{text} {M}, which goes to {D}")
 
 
-def _prefix_templates(top: Term, k: Term, d: Term, text: str, word: str = "") -> Iterator[Template]:
+def _prefix_templates(top: Term, k: Term, d: Term, text: str, adjective: str = "") -> Iterator[Template]:
     """Yield the latest number and the count of the messages to d among the first `top` messages of k."""
-    yield Template(LATEST(k, top, d), f"the number of the latest {word}message {text}")
-    yield Template(COUNT_TO(k, top, d), f"the count of {word}messages {text}")
+    yield Template(LATEST(k, top, d), f"the number of the latest {adjective}message {text}")
+    yield Template(COUNT_TO(k, top, d), f"the count of {adjective}messages {text}")
 
 
 def dependency_candidates(
@@ -152,6 +158,7 @@ def dependency_candidates(
         cases = (is_awaited, ""), (smt.or_(eq(k, q), is_awaited), ", and on messages of its own process")
         return [Conjunct(holder, smt.forall(variables, smt.implies(test, x)), text + suffix) for x, suffix in cases]
 
+    # A copy that waits for the awaited messages is safe if it depends on no others. These are ways to show that.
     yield [Conjunct(CONTROL, eq(COPY_DEPENDS_ON, smt.ZERO), "the send depends on no event")]
     if barriers == Barriers():
         return
