@@ -4,6 +4,10 @@ A process state and the contents of a copy (a message to one destination) are na
 over them. An encoding follows the model of the same name in `precede.models`, label by label. A signal is a control
 message. A message is identified by its slot, the number of the step that sends it, so a sender's later messages have
 larger slots.
+
+Example: the key ("D", 1, 3) in a state of `ks` holds the formula for "the message of step 1 must still reach process
+3". A method does not know which process acts or which message arrives; the solver chooses that. So it computes, from
+the formulas before the step and those of the `Event`, the formulas after it for all choices at once.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A `Bit` is a Python bool if its value is known, and a Z3 formula otherwise. Many values are known: for example, no
 message is in transit before it can have been sent.
+
+Counters are unary so that they need only Booleans: (True, True, False) is 2, and (True, x) is 2 if x holds, else 1. A
+maximum is then a bitwise "or", and a comparison a bitwise implication.
 """
 
 from __future__ import annotations
@@ -36,6 +39,7 @@ def _fold(bits: Iterable[Bit], absorbing: bool, make: Any) -> Bit:
     for bit in bits:
         if bit is absorbing:
             return absorbing
+        # The other constant has no effect, and is left out.
         if bit is not (not absorbing):
             symbolic.append(bit)
     if not symbolic:
@@ -168,6 +172,7 @@ def is_at_most(left: Count, right: Count) -> Bit:
 
 def add(left: Count, right: Count) -> Count:
     """Return the sum of two unary numbers."""
+    # The sum is at least n if, for some i, left is at least i and right at least n - i.
     largest = len(left) + len(right)
     return tuple(
         disj(both(at_least(left, i), at_least(right, n - i)) for i in range(n + 1)) for n in range(1, largest + 1)
@@ -175,7 +180,10 @@ def add(left: Count, right: Count) -> Count:
 
 
 def subtract(left: Count, right: Count) -> Count:
-    """Return left - right. Requires right <= left."""
+    """Return left - right. Requires right <= left.
+
+    The difference is at least n if left is at least n + j for every j that right reaches.
+    """
     return tuple(
         conj(implies(at_least(right, j), at_least(left, n + j)) for j in range(len(right) + 1))
         for n in range(1, len(left) + 1)

@@ -62,11 +62,14 @@ class GK(Algorithm):
         PREV, CONC = load_matrix(messages, before, "PREV"), load_matrix(messages, before, "CONC")
         precedes = self.should_semantically_precede(event, before)
         MCV, ECV = self.vectors_after_send(messages, event, before, precedes)
+        # If the send depends on an event beyond MCV, all of CONC moves into PREV.
         PREV = {cell: ite_count(precedes, add(n, CONC[cell]), n) for cell, n in PREV.items()}
         CONC = {cell: or_zero(n, neg(precedes)) for cell, n in CONC.items()}
         in_PREV = precedes if self.readings["GK-1"] in "cd" else False  # count M itself in PREV
         after_PREV = increment(PREV, {k: both(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
         after_CONC = increment(CONC, {k: and_not(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
+        # The copy carries the matrices from before the new message is counted, or (GK-8c) from after. It carries no
+        # clock (GK-5a), MCV (GK-5b), or both clocks (GK-5c).
         sent_PREV, sent_CONC = (after_PREV, after_CONC) if self.readings["GK-8"] == "c" else (PREV, CONC)
         copy: dict[Hashable, Bit] = {**store_matrix(sent_PREV, "PREV"), **store_matrix(sent_CONC, "CONC")}
         copy |= store_vector(MCV, "MCV") if self.readings["GK-5"] != "a" else {}
@@ -109,6 +112,7 @@ class GK(Algorithm):
         SP, SC = load_matrix(messages, copy, "PREV"), load_matrix(messages, copy, "CONC")
         sent_MCV, sent_ECV = load_vector(messages, copy, "MCV"), load_vector(messages, copy, "ECV")
         dests = event.dests if self.readings["GK-3"] == "b" else event.at  # count all copies, or only this one
+        # R3 counts the message itself in the carried matrices, or (GK-8d) in the receiver's own CONC.
         if self.readings["GK-8"] == "d":
             CONC = increment(CONC, event.sender, dests)
         else:
@@ -116,6 +120,7 @@ class GK(Algorithm):
             SP = increment(SP, {k: both(bit, in_SP) for k, bit in event.sender.items()}, dests)
             SC = increment(SC, {k: and_not(bit, in_SP) for k, bit in event.sender.items()}, dests)
         DELIV = {k: plus_one(load_count(before, "DELIV", k), event.sender[k]) for k in messages.processes}
+        # R7 and R8: merge PREV, and merge the counts of the whole past. CONC is their difference.
         after_PREV = maximum(PREV, SP)
         whole_past = maximum(
             {cell: add(n, PREV[cell]) for cell, n in CONC.items()}, {cell: add(n, SC[cell]) for cell, n in SP.items()}
@@ -128,7 +133,10 @@ class GK(Algorithm):
         return StepResult({**after, **store_vector(MCV, "MCV"), **store_vector(ECV, "ECV")})
 
     def is_in_SP(self, messages: Messages, event: Event, sent_MCV: StepSet, sent_ECV: StepSet) -> Bit:
-        """Return whether R3 counts the message in SP: under reading GK-1d, if the copy has both vectors."""
+        """Return whether R3 counts the message in SP: under reading GK-1d, if the copy has both vectors.
+
+        The message belongs in SP if MCV advanced at its send. Then MCV and ECV agree on all steps of its sender.
+        """
         if self.readings["GK-1"] != "d" or self.readings["GK-5"] != "c":
             return False
         return conj(

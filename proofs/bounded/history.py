@@ -57,16 +57,20 @@ class History:
         self.too_early = disj(
             and_not(both(step.receives[copy.slot], step.at[copy.to]), self.is_due(copy)) for copy in copies
         )
+        # The solver chooses who acts, so select that process's past by cases. `abbreviate_all` gives each formula a
+        # variable, which keeps the formulas of later steps small.
         before = runs.abbreviate_all("past", select_case((step.at[p], self.pasts[p]) for p in runs.processes))
         self.before_send[number] = before
         sender_pasts = [(bit, self.before_send[slot]) for slot, bit in step.receives.items()]
         own_event: dict[Hashable, Bit] = {("sent", slot): bit for slot, bit in step.receives.items()}
         own_event["sent", number] = step.sends
         own_event |= {("got", copy.slot, copy.to): both(step.receives[copy.slot], step.at[copy.to]) for copy in copies}
+        # The new past is the union of the old one, the past of the received message's send, and the event itself.
         learnt = select_case(sender_pasts)
         names = {**before, **learnt, **own_event}
         after = {name: disj(part.get(name, False) for part in (before, learnt, own_event)) for name in names}
         after = runs.abbreviate_all("past", after)
+        # Only the acting process gets the new past.
         updated = {
             p: {name: either(and_not(self.pasts[p].get(name, False), step.at[p]), both(step.at[p], bit))
                 for name, bit in after.items()}
@@ -79,6 +83,8 @@ class History:
     def _record_dependency(self, number: int, step: SymbolicStep) -> None:
         """Record the messages that the step must follow under semantic order: those `inherited` from the event it
         depends on and, for later steps, also the one it sends, or the one it receives with its predecessors."""
+        # All of q, r and u are earlier steps: q sends the message in question, u is the step that this one depends on,
+        # and r sent the message that this step receives.
         earlier = range(1, number)
         parents = [(bit, self._ancestors[u]) for u, bit in step.depends_on.items()]
         inherited = {q: disj(both(bit, ancestors[q]) for bit, ancestors in parents if q in ancestors) for q in earlier}

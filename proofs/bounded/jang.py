@@ -4,6 +4,10 @@ The control information CI (stored) and CI_m (carried) has tuples (message, D), 
 readings allow several tuples per message. `DC` holds the delivery constraints by destination, and `DLV` the deliveries
 recorded by R3. S1 to S5 and R1 to R9 are the paper's step labels. J-1 and the like are ambiguous steps; a letter
 selects a reading (see models/papers/). A message is identified by its slot, the number of the step that sends it.
+
+There is one Boolean for every pair of a message and a set D. Example: the key (1, {2, 3}) holds the formula for "CI
+says that the message of step 1 must still reach 2 and 3". To remove destinations from D, a step therefore goes through
+the subsets E of D, and states the condition under which D becomes E.
 """
 
 from __future__ import annotations
@@ -41,6 +45,7 @@ class Jang(Algorithm):
     def send(self, messages: Messages, event: Event, before: Bits) -> StepResult:
         """Encode the send, steps S1 to S5."""
         CI = old = load_tuples(messages, before)
+        # S2: the copy to j must wait for each message q whose tuple lists j. These tuples then shrink.
         DC: dict[Hashable, Bit] = {}
         for j in messages.processes:
             for q in messages.slots:
@@ -55,6 +60,7 @@ class Jang(Algorithm):
                     becomes_E = conj(both(overlaps, event.sender[j]) if j not in E
                                      else neg(both(overlaps, event.sender[j])) for j in D)  # fmt: skip
                 reduced[q, E] = either(reduced.get((q, E), False), both(bit, becomes_E))
+        # S3 drops empty tuples, S5 adds the tuple of the new message, and S4 builds the copies.
         CI = self.prune(messages, reduced, old)
         with_own = dict(CI)
         for D in subsets(messages.processes):
@@ -62,6 +68,7 @@ class Jang(Algorithm):
         CI_m = store_tuples(CI if self.readings["J-2"] == "a" else with_own)  # without or with its own tuple
         copies = {}
         for j in messages.processes:
+            # A copy carries the constraints for its own destination (J-8a), or all of them.
             carried = {
                 name: bit for name, bit in DC.items() if self.readings["J-8"] != "a" or is_constraint_for(name, j)
             }
@@ -85,6 +92,7 @@ class Jang(Algorithm):
         old = CI
         if self.readings["J-9"] in "ac":  # the readings that have step R6
             CI, CI_m = intersect(messages, CI, CI_m)
+        # R7 unites both sides. `in_either` is the same union with CI as before R6, which `prune` needs for J-7d.
         union = {qD: either(bit, CI_m[qD]) for qD, bit in CI.items()}
         in_either = {qD: either(bit, CI_m[qD]) for qD, bit in old.items()}
         if self.readings["J-4"] == "a":
@@ -99,6 +107,7 @@ class Jang(Algorithm):
         after = {}
         for (q, E), bit in CI_m.items():
             is_received = event.message.get(q, False)
+            # Under J-2b and J-2d the copy already has a tuple of its own message, which the new one replaces.
             stays = and_not(bit, is_received) if self.readings["J-2"] in "bd" else bit
             new = False if letter == "b" and not E else both(is_received, equals_set(D, E))
             after[q, E] = either(stays, new)
@@ -137,6 +146,8 @@ class Jang(Algorithm):
         """Return DLV, updated for the sender of the delivered message (R3)."""
         DLV: dict[Hashable, Bit] = {}
         for q in messages.slots:
+            # DLV has a bit per message q: whether the counter of q's sender has reached q. The delivery of a message r
+            # of the same sender reaches q if q is no later than r.
             old = before.get(("DLV", q), False)
             of_sender = {r: both(bit, messages.same_sender(q, r)) for r, bit in event.message.items()}
             reached = disj(bit for r, bit in of_sender.items() if q <= r)

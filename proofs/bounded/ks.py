@@ -5,6 +5,9 @@ LOG (stored) and O_M (carried) are indexed by message: `in` says that it has an 
 entries (i, 0, {}) are omitted, since in RCV(4) and PURGE they affect no other entry. KS-2 and the like are ambiguous
 steps; a letter selects a reading (see models/papers/). A message is identified by its slot, the number of the step that
 sends it. A copy is a message on its way to one destination.
+
+Example: after step 1 sends a message to process 3, its sender's state has the bits ("in", 1) and ("D", 1, 3). A later
+copy to 3 carries them, and waits until the state of 3 has ("SR", 1). In the code, q, r and u are slots.
 """
 
 from __future__ import annotations
@@ -60,8 +63,10 @@ class KS(Algorithm):
                     {q: ite(event.dests[d], reduced.has[q], bit) for q, bit in O_M.has.items()},
                     {qd: ite(event.dests[d], reduced.D[qd], bit) for qd, bit in O_M.D.items()},
                 )
+            # Under KS-32b the copy already has the entry of its own message.
             sent = reduced if self.readings["KS-32"] == "a" else insert_entry(reduced, event, event.dests)
             copies[d] = sent.as_bits()
+        # SND(3) removes the new destinations from all entries, SND(4) adds the new entry, and SND(5) purges.
         LOG = Entries(LOG.has, {(q, d): and_not(bit, event.dests[d]) for (q, d), bit in LOG.D.items()})
         LOG = self.purged(messages, insert_entry(LOG, event, event.dests), event.step)
         return StepResult({**select_variable(before, "SR"), **LOG.as_bits()}, copies)
@@ -70,6 +75,7 @@ class KS(Algorithm):
         """Return O_M as SND(2) reduces it for the copy to d. Readings KS-6a, b and d agree on it."""
         D = {}
         for q in O_M.has:
+            # The copy to d keeps the facts about d, and drops those about the message's other destinations.
             lists_d = O_M.dests(q, d)
             for e in messages.processes:
                 D[q, e] = lists_d if e == d else and_not(O_M.dests(q, e), event.dests[e])
@@ -101,6 +107,8 @@ class KS(Algorithm):
         """Return SR, updated for the sender of the delivered message (RCV(2))."""
         SR: dict[Hashable, Bit] = {}
         for q in messages.slots:
+            # Delivering r sets its sender's counter, which then reaches exactly that sender's messages q up to r.
+            # KS-14a assigns the counter; KS-14b takes the maximum with the old value.
             old = before.get(("SR", q), False)
             reached = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message if q <= r)
             is_from_sender = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message)
@@ -114,6 +122,8 @@ class KS(Algorithm):
             later = [u for u in messages.slots if q < u]
             later_in_LOG = disj(both(LOG.has[u], messages.same_sender(q, u)) for u in later)
             later_in_O_M = disj(both(O_M.has[u], messages.same_sender(q, u)) for u in later)
+            # A side that has a later entry of the sender, but none for q, has purged q. As printed (KS-2a), the test
+            # for the entries of O_M is never true.
             outdated_in_O_M = (
                 and_not(both(O_M.has[q], later_in_LOG), LOG.has[q]) if self.readings["KS-2"] == "b" else False
             )

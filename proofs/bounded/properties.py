@@ -4,6 +4,9 @@ Except for Delivery, one local step shows a violation. In a shortest violating r
 since a step that nothing depends on could be omitted. Each encoding restricts the search to such runs. A slot is the
 number of a step, and identifies the message that the step sends. A copy is a message on its way to one destination. A
 fact says "message m must still reach d".
+
+Each function returns the formula "the property is violated now", which `search` asks Z3 to satisfy. `Unrolling` holds
+the algorithm's runs, and `History` their true causal pasts.
 """
 
 from __future__ import annotations
@@ -46,6 +49,7 @@ def delivery(runs: Unrolling, history: History) -> ViolationQuery:
     """
     undelivered = disj(copy.in_transit for copy in runs.copies if not copy.is_signal)
     stuck = conj([undelivered, *(neg(runs.receivable(copy)) for copy in runs.copies)])
+    # Here a signal that is not ready can block its channel, so a deadlock need not involve a needless delay.
     if runs.algorithm.has_signals and runs.bounds.channel == "fifo-delivery":
         return stuck, []
     return both(stuck, no_needless_delay(runs, history)[0]), []
@@ -54,12 +58,14 @@ def delivery(runs: Unrolling, history: History) -> ViolationQuery:
 def minimality(runs: Unrolling, history: History) -> ViolationQuery:
     """Encode a violation of Minimality: the last step stores or sends other facts than `History.required`."""
     last, number = runs.steps[-1], len(runs.steps)
+    # First the state of the acting process p. `and_not(a, iff(x, y))` reads: a holds, and x differs from y.
     mismatches = []
     for p in runs.processes:
         for slot in runs.slots:
             for d in runs.processes:
                 stored = runs.algorithm.state_fact(runs, runs.states[p], slot, d)
                 mismatches.append(and_not(last.at[p], iff(stored, history.required(history.pasts[p], slot, d))))
+    # Then the copies that the step sends. They need no facts about the message's other destinations.
     past = history.before_send[number]
     for copy in runs.copies:
         if copy.slot == number and not copy.is_signal:

@@ -3,6 +3,10 @@
 SENT[k, l] (stored), ST[k, l] (carried) and DELIV[k] are unary counters. Labels such as d1 are the model's steps. SENT
 counts the known messages from k to l, and DELIV the deliveries from k. RST-1 and the like are ambiguous steps; a letter
 selects a reading (see models/papers/).
+
+Example: a copy to process 3 with ST[1, 3] = 2 waits until DELIV[1] is at least 2 there. A counter is a tuple of
+formulas for "at least 1", "at least 2" and so on (see `booleans`). The functions on matrices at the end also serve the
+encodings of the other algorithms.
 """
 
 from __future__ import annotations
@@ -54,6 +58,7 @@ class RST(Algorithm):
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps d3 to d5."""
         SENT, ST = load_matrix(messages, before), load_matrix(messages, copy)
+        # The copies of the message that the receiver counts: (a) all, (b) only its own, or (c) none.
         counted_dests = {"a": event.dests, "b": event.at, "c": {}}[self.readings["RST-1"]]
         order = self.readings["RST-2"]  # count the message (a) in ST, (b) in SENT, or (c) after their maximum
         if order == "a":
@@ -70,6 +75,7 @@ class RST(Algorithm):
         """Return the part of ST that d5 merges into SENT."""
         if self.readings["RST-6"] == "a":
             return ST
+        # RST-6b merges only the cell of the channel from the sender to the receiver.
         return {(k, l): or_zero(number, both(event.sender[k], event.at[l])) for (k, l), number in ST.items()}
 
 

@@ -4,6 +4,10 @@ The matrix M and DELIV are unary counters. A step sends at most one extra (contr
 leaves one entry in the process's column (reading SA-11single a). Labels such as d1 are the model's steps. M[a, b]
 counts the messages from a that b must deliver first, and DELIV[a] the deliveries from a. SA-1 and the like are
 ambiguous steps; a letter selects a reading (see models/papers/).
+
+The idea of SA is to keep M sparse. Any message to b carries column b and waits for it, so its sender can replace that
+column by one entry, "wait for this message". When M has more than K non-zero entries, a process sends an extra message
+just for this purpose. In the code, `or_zero(n, keep)` clears the counter n unless `keep` holds.
 """
 
 from __future__ import annotations
@@ -65,6 +69,8 @@ class SA(Algorithm):
         for j in messages.processes:
             M = {(a, b): or_zero(n, neg(both(event.dests[j], neg(event.sender[a])))) if b == j else n
                  for (a, b), n in M.items()}  # fmt: skip
+        # The columns of the destinations are now cleared, except for the sender's row. The copy carries M from before
+        # this reset (SA-1a), from after it (SA-1b), or from after the new message is counted too (SA-1c).
         attached = M if self.readings["SA-1"] == "b" else attached
         M = increment(M, event.sender, event.dests)
         attached = M if self.readings["SA-1"] == "c" else attached
@@ -79,9 +85,11 @@ class SA(Algorithm):
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, step d2, and the threshold check."""
         M, Mm = load_matrix(messages, before), load_matrix(messages, copy)
+        # If the receiver knows the destinations, it repeats the sender's reset and count on the carried matrix.
         if self.readings["SA-9"] == "a":
             Mm = {(a, d): or_zero(n, either(event.sender[a], neg(event.dests[d]))) for (a, d), n in Mm.items()}
             Mm = increment(Mm, event.sender, event.dests)
+        # Merge, and clear the receiver's own column, which is now satisfied.
         M = maximum(M, Mm)
         M = {(a, b): or_zero(n, neg(event.at[b])) for (a, b), n in M.items()}
         DELIV = {a: plus_one(load_count(before, "DELIV", a), event.sender[a]) for a in messages.processes}
@@ -94,6 +102,7 @@ class SA(Algorithm):
 
     def receive_signal(self, messages: Messages, event: Event, before: Bits, signal: Bits) -> StepResult:
         """Encode the receipt of an extra message, step x3."""
+        # Only the readings SA-6a and SA-6d count extra messages in DELIV.
         if self.readings["SA-6"] not in "ad":
             return StepResult(before)
         DELIV = {a: plus_one(load_count(before, "DELIV", a), event.sender[a]) for a in messages.processes}
@@ -104,15 +113,18 @@ class SA(Algorithm):
         extras: Extras = {j: (False, {}) for j in messages.processes}
         if moment not in THRESHOLD_CHECKS[self.readings["SA-4"]]:
             return M, {}
+        # SA-3a replaces one column; SA-3b repeats that as needed. No column is replaced twice, so n rounds suffice.
         rounds = len(messages.processes) if self.readings["SA-3"] == "b" else 1
         continues: Bit = True
         for _ in range(rounds):
             selected = self.choose_column(messages, event, M, continues)
             for j, is_selected in selected.items():
+                # Column j becomes the extra message to j if this round selects it.
                 already_sent, old = extras[j]
                 contents = self.extra_contents(M, j)
                 column = {name: either(old.get(name, False), both(is_selected, bit)) for name, bit in contents.items()}
                 extras[j] = (either(already_sent, is_selected), {**old, **column})
+            # The next round takes place only if this one has lowered the number of entries.
             before, M = M, self.replace_column(event, M, selected)
             old_entries, new_entries = count_entries(before), count_entries(M)
             has_shrunk = disj(and_not(at_least(old_entries, n), at_least(new_entries, n)) for n in range(1, len(M) + 1))
@@ -126,8 +138,10 @@ class SA(Algorithm):
     def choose_column(self, messages: Messages, event: Event, M: Matrix, continues: Bit) -> dict[int, Bit]:
         """Select the column to replace: the first or last of those with the most entries."""
         n = len(messages.processes)
+        # The threshold defaults to n + 1. SA-2a acts above K entries, and SA-2b already at K.
         K = self.settings.get("K", 0) or n + 1
         over_threshold = at_least(count_entries(M), K + 1 if self.readings["SA-2"] == "a" else K)
+        # A candidate has at least two entries, since one remains, and is not the own column (unless SA-11own b).
         counts = {j: count_true(at_least(M[a, j], 1) for a in messages.processes) for j in messages.processes}
         allowed = {j: True if self.readings["SA-11own"] == "b" else neg(event.at[j]) for j in messages.processes}
         fullest = {
@@ -135,6 +149,7 @@ class SA(Algorithm):
                      *(either(neg(allowed[l]), is_at_most(counts[l], counts[j])) for l in messages.processes)])
             for j in messages.processes
         }  # fmt: skip
+        # Ties go to the lowest process (SA-11a) or to the highest.
         order = list(messages.processes) if self.readings["SA-11"] == "a" else list(reversed(messages.processes))
         return {
             j: conj([continues, over_threshold, fullest[j], *(neg(fullest[l]) for l in order[: order.index(j)])])
@@ -144,6 +159,7 @@ class SA(Algorithm):
     def replace_column(self, event: Event, M: Matrix, selected: Mapping[int, Bit]) -> Matrix:
         """Return M with the selected column cleared except for the acting process's entry."""
         M = {(a, b): or_zero(n, neg(and_not(selected[b], event.at[a]))) for (a, b), n in M.items()}
+        # Only the readings SA-6a and SA-6c count the extra message in M.
         return increment(M, event.at, selected) if self.readings["SA-6"] in "ac" else M
 
 

@@ -1,4 +1,9 @@
-"""The bounded model checking loop: unroll one more step, check each property at that depth, repeat until violated."""
+"""The bounded model checking loop: unroll one more step, check each property at that depth, repeat until violated.
+
+`Unrolling` gives Z3 the formulas for all runs of k steps, and `properties` the formula for a violation in step k. A
+model of both is a counterexample, and a shortest one, since k grows from 1. The search also records which kinds of
+event can happen at all, so that a property is not reported to hold when nothing could have violated it.
+"""
 
 from __future__ import annotations
 
@@ -163,6 +168,7 @@ def find_violation(runs: Unrolling, history: History, name: str, deadline: float
     finally:
         solver.pop()
     if not run:
+        # No run violates the property at this depth. Telling the solver so helps it at greater depths.
         runs.require([neg(violation)])
     return run
 
@@ -179,6 +185,7 @@ def decode_run(runs: Unrolling, model: Any) -> tuple[FoundStep, ...]:
     run: list[FoundStep] = []
     for symbolic in runs.steps:
         process, dependency = true_key(symbolic.at), true_key(symbolic.depends_on)
+        # `dependency` is a step of the whole run; convert it to a position among the events of its process.
         number = sum(step.process == process for step in run[:dependency])
         if holds(symbolic.sends):
             dests = frozenset(d for d, bit in symbolic.dests.items() if holds(bit))

@@ -4,6 +4,10 @@ Each model of the formulas is a run. Partial-order reduction keeps one ordering 
 process number. Symmetry reduction omits some renamings of processes if the algorithm is symmetric. Neither reduction
 hides a violation or lengthens the shortest counterexample. A slot is the number of a step, and identifies the message
 that the step sends. A packet is a copy of a message for one destination, or a signal (a control message).
+
+Example: in the run "P1 sends to P2; P2 receives it", step 1 has at[1], sends and dests[2] true, and step 2 has at[2]
+and receives[1]. The solver chooses only these variables. States and packet contents are formulas over them, which the
+`Algorithm` computes step by step.
 """
 
 from __future__ import annotations
@@ -144,6 +148,7 @@ class Unrolling:
         key = formula.get_id()
         if key not in self._abbreviations:
             self._abbreviations[key] = z3.FreshBool(prefix)
+            # Z3 may reuse the id of a formula that has been freed, which would corrupt the cache.
             self._keep_alive.append(formula)
             self.solver.add(iff(self._abbreviations[key], formula))
         return self._abbreviations[key]
@@ -173,6 +178,7 @@ class Unrolling:
             if older.to == copy.to and self._transmission_order(older) < self._transmission_order(copy):
                 first, second = self.step(older.slot).at, self.step(copy.slot).at
                 on_channel = both(older.in_transit, disj(both(first[p], second[p]) for p in self.processes))
+                # Under fifo only an older packet that is ready goes first; under fifo-delivery every older one does.
                 blocks = both(on_channel, self.is_ready(older)) if self.bounds.channel == "fifo" else on_channel
                 conditions.append(neg(blocks))
         return conj(conditions)
@@ -222,8 +228,11 @@ class Unrolling:
         if self.bounds.dests == "unicast":
             yield from at_most_one(step.dests.values())
         if self.bounds.sends is not None:
+            # The count is unary, so the bits from this index on say "more sends than the bound".
             sends = count_true([*(s.sends for s in self.steps), step.sends])
             yield conj(neg(bit) for bit in sends[self.bounds.sends :])
+        # Under semantic order a step depends on at most one earlier step, of its own process. A send chooses it freely;
+        # for a receipt the algorithm may prescribe it.
         yield from at_most_one(step.depends_on.values())
         for slot, bit in step.depends_on.items():
             at = self.step(slot).at
@@ -252,6 +261,7 @@ class Unrolling:
                 for d in list(self.processes)[2:]:  # the first message goes to processes 2 to k, for some k
                     yield implies(step.dests[d], step.dests[d - 1])
             return
+        # Going backwards: the step cannot move ahead of `slot` if it depends on that step or on one in between.
         cannot_move_ahead: Bit = False
         for slot in reversed(self.slots):
             earlier = self.step(slot)
@@ -267,6 +277,8 @@ class Unrolling:
 
     def _apply_step(self, number: int, step: SymbolicStep) -> None:
         """Encode the states and packets after the step."""
+        # The solver chooses the process and the kind of event. So encode every kind on the state of whichever process
+        # acts, and then select the outcome by cases.
         before = select_case((step.at[p], self.states[p]) for p in self.processes)
         before = self.abbreviate_all("before", before)
         sent = self.algorithm.send(self, self._send_event(number, step), before)
@@ -286,6 +298,7 @@ class Unrolling:
         self.states = {
             p: self.abbreviate_all("state", ite_bits(step.at[p], after, self.states[p])) for p in self.processes
         }
+        # Every step gets a packet for every process; `exists` says whether it is really transmitted.
         self.steps.append(step)
         for d in self.processes:
             contents = self.abbreviate_all("copy", sent.copies[d])

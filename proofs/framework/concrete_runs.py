@@ -2,6 +2,10 @@
 
 Quantifiers are expanded over the named elements, and each step gets fresh state symbols, so that no formula grows with
 the run. Integers count messages, so they range only up to the number of messages.
+
+Example: `interpretation_of(a=(1, {3}), b=(1, {3}))` says that process 1 has two messages to process 3, a before b.
+`start_run` and `Run.extend` then take the steps "send a, send b, deliver b". If Z3 can satisfy their guards together
+with the negation of causal order, the algorithm allows this run, and the claim is refuted.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 `index(m, d)` and `number(m)` are fixed attributes of a message. Each send updates the ghosts `count` (the number of
 messages) and `nth` (the message with a number), so that "the first v messages" needs no reasoning about finite sets.
+
+A *ghost* is state that exists only in the proof. Example: P1 sends one message to P2, and then a second, m, to P2 and
+P3. Then number(m) is 2, index(m, P2) is 2, and index(m, P3) is 1. A proof compares an algorithm's counter with these:
+"d has delivered m" becomes "index(m, d) is at most the counter".
 """
 
 from __future__ import annotations

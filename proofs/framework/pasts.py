@@ -93,6 +93,7 @@ class Pasts:
             delivered=self.delivered,
             covered=lambda p, m, d: Or(self.covered(p, m, d), And(p == i, self.past(i, m), dest(M, d))),
             newest=lambda p, q: If(And(p == i, q == i), M, self.newest(p, q)),
+            # M follows all that i knows, so it is now the latest message to each of its destinations.
             latest=lambda p, m, d: If(And(p == i, Or(m == M, dest(M, d))), M, self.latest(p, m, d)),
         )
 
@@ -110,7 +111,9 @@ class Pasts:
             """Follow the sends to d after m through the pasts of j (ours) and M (theirs), to an uncovered one."""
             ours = self.latest(j, m, d)
             theirs = If(Or(m == M, dest(M, d)), M, latest_before(M, m, d))
+            # If M brings m, start from its sender's answer. If j knows that message too, j may know a later one.
             from_theirs = If(self.past(j, theirs), self.latest(j, theirs, d), theirs)
+            # Otherwise start from j's answer. If M's sender knew that message too, ask the sender, and then j again.
             ours_at_sender = If(dest(M, d), M, latest_before(M, ours, d))
             from_ours = If(
                 hb(ours, M), If(self.past(j, ours_at_sender), self.latest(j, ours_at_sender, d), ours_at_sender), ours
@@ -133,6 +136,8 @@ class Pasts:
     def facts(self) -> list[tuple[str, z3.BoolRef]]:
         """Return the named conjuncts of an invariant that holds whatever the algorithm. "Known" means in a past."""
         sent, past, delivered, covered = self.sent, self.past, self.delivered, self.covered
+        # Most conjuncts come in pairs: one about the past of a process p, and one about the past of a sent message x.
+        # The second is needed to preserve the first when p delivers x.
         newest, latest = self.newest(p, sender(m)), self.latest(p, m, d)
         newest_x, latest_x = newest_before(x, sender(m)), latest_before(x, m, d)
         return [

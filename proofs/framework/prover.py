@@ -1,4 +1,9 @@
-"""Prove theorems with Z3: each condition with every seed, and each non-vacuity check once. Results are cached."""
+"""Prove theorems with Z3: each condition with every seed, and each non-vacuity check once. Results are cached.
+
+A *condition* is one implication for Z3 to decide. It counts only if all random seeds agree, so that no proof rests on a
+lucky search. A *non-vacuity check* asks Z3 to satisfy the hypotheses, since contradictory ones would prove anything.
+Many theorems rest on the same inductive invariant; the cache lets them share its conditions.
+"""
 
 from __future__ import annotations
 
@@ -56,6 +61,7 @@ class Prover:
         of_inductions = [c for induction in claim.rests_on for c in self._conditions(induction)]
         conditions = [*of_inductions, *claim.conditions(ALL_STEPS)]
         to_refute = [] if claim.refutation is None else list(claim.refutation.conditions())
+        # A refuted claim has both kinds: `conditions` prove its repair, and `to_refute` state it as printed.
         unproved = [c.name for c in conditions if not self._all_seeds_give(c, "proved")]
         unproved += [c.name for c in to_refute if not self._all_seeds_give(c, "refuted")]
         unproved += [name for name, formulas in self._vacuity_checks(claim) if not self._has_model(name, formulas)]

@@ -2,6 +2,9 @@
 
 `concrete_runs` and `gk_runs` give the state after each step its own relations, such as `sent@3`. The tuples that are
 new in them identify the step's event.
+
+Example: if `sent@1` holds of message a alone, and `sent@2` of a and b, then step 2 sends b. Runs of `gk_runs`, which
+also have internal events, are read from the relations `happened@1`, `happened@2` and so on in the same way.
 """
 
 from __future__ import annotations
@@ -45,6 +48,7 @@ class _ModelReader:
         self.model = model
         self.functions = {function.name(): function for function in model.decls()}
         constants = [function() for name, function in self.functions.items() if function.arity() == 0]
+        # Scripted runs name their processes P1, P2 and so on.
         self.processes = {int(c.decl().name()[1:]): c for c in constants if re.fullmatch(r"P\d+", c.decl().name())}
         self.constants = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
 
@@ -85,6 +89,7 @@ class _ModelReader:
                 yield Step("send", process, event.decl().name(), self.destinations("to", event), depends_on)
             elif self.holds("is_delivery", event):
                 its_send = self.value("of", event)
+                # The model answers with an anonymous element; look for the named event that has this value.
                 sent = next(other for other in self.constants["Event"] if z3.eq(self.model.eval(other), its_send))
                 yield Step("delivery", process, sent.decl().name(), depends_on=depends_on)
             else:

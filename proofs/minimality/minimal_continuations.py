@@ -8,6 +8,9 @@ On request Z3 also finds a *twin*: the same run with fewer destinations for some
 The holder's facts are exactly those required in the twin, all that act have the same facts in both runs, and in the
 twin the last delivery is correct. An algorithm that sees only facts must then be wrong in one of the two runs: it
 delivers too early in the first, or waits for nothing in the twin.
+
+The encoding is bounded model checking. Each step has one Boolean per possible move, and the state after it is a formula
+over these. The holder's facts are variables too, so one solver answers the question for every set of facts.
 """
 
 from __future__ import annotations
@@ -53,11 +56,13 @@ class Continuations:
         self.cut = cut
         self.deadline = deadline
         self.solver = z3.Solver()
+        # No process has the number 0, so these ids clash with none of the cut.
         self.future: list[MessageId] = [(0, number) for number in range(1, sends + 1)]
         """Placeholders for the future messages, in the order of their sends."""
         self.messages: list[MessageId] = [*sorted(cut.sent), *self.future]
         self.all_facts: list[Fact] = [(m, d) for m in self.messages for d in self._possible_dests(m)]
         self.holder_has: dict[Fact, Bit] = {fact: z3.Bool(f"F{fact}") for fact in cut.candidate_facts}
+        # The longest continuation makes all sends, and receives every old copy and every copy of a new message.
         self.steps = sends + len(cut.in_transit) + sends * (cut.processes - 1)
         self.step_moves: list[dict[Move, Bit]] = []  # per step: which move it makes
         self.violated: list[Bit] = []  # per step: whether it violates causal order
@@ -172,11 +177,13 @@ class Continuations:
         """Yield partial-order constraints: no receipt precedes a step of another process listed before it."""
         for place, move in enumerate(self._moves):
             if move.taken is not None:
+                # A receipt commutes with the next step of another process, so one of the two orders is enough.
                 exchanged = [after[earlier] for earlier in self._moves[:place] if earlier.process != move.process]
                 yield implies(before[move], neg(disj(exchanged)))
 
     def _encode_step(self, now: SymbolicState, makes_move: dict[Move, Bit]) -> tuple[SymbolicState, Bit]:
         """Return the next state, and whether the step is a delivery that violates causal order."""
+        # Start from a copy of the state. The effect of each move is written into it, guarded by the move's bit.
         then = SymbolicState(*(dict(part) for part in vars(now).values()))
         sends = {m: a for m, a in makes_move.items() if m.taken is None}
         self._encode_send(now, then, sends)
@@ -190,6 +197,7 @@ class Continuations:
         """Write the effect of the step's send, if any, into the next state `then`. It uses the next free
         placeholder."""
         any_send = disj(list(sends.values()))
+        # A send needs a free placeholder, and a sender that cannot tell the run from its twin.
         self.solver.add(implies(any_send, neg(conj(list(now.is_sent.values())))))
         self.solver.add(*(implies(act, self._same_state_in_twin(move.process)) for move, act in sends.items()))
         sends_at = {p: disj([a for move, a in sends.items() if move.process == p]) for p in self.cut.process_ids}
@@ -198,7 +206,9 @@ class Continuations:
         for p in self.cut.process_ids:
             for f in self.all_facts:
                 _, about = f
+                # The new message waits for the older ones to its destinations, so the sender drops their facts.
                 then.facts[p, f] = and_not(then.facts[p, f], sends_to[p, about])
+        # The first unused placeholder x becomes the message, with the past of its sender p.
         for place, x in enumerate(self.future):
             is_next = and_not(now.is_sent[self.future[place - 1]] if place else True, now.is_sent[x])
             then.is_sent[x] = either(now.is_sent[x], both(any_send, is_next))
@@ -213,6 +223,7 @@ class Continuations:
                     then.facts[p, (x, d)] = either(then.facts[p, (x, d)], addressed)
                     for f in self.all_facts:
                         _, about = f
+                        # The copy to d carries p's facts, except those about the message's other destinations.
                         on_copy = and_not(now.facts[p, f], False if about == d else sends_to[p, about])
                         carried_so_far = then.carried.get(((x, d), f), False)
                         then.carried[(x, d), f] = either(carried_so_far, both(addressed, on_copy))
@@ -222,6 +233,7 @@ class Continuations:
         receiver = move.process
         copy = x, receiver
         on_copy = {f: now.carried.get((copy, f), False) for f in self.all_facts}
+        # The messages that may go to the receiver. (`twin_dests` has a key for each copy of the cut.)
         to_here = [m for m in self.messages if (m, receiver) in self.twin_dests or m in self.future]
         ready = conj(
             [implies(on_copy[m, receiver], now.delivered[m, receiver]) for m in to_here if (m, receiver) in on_copy]
@@ -230,6 +242,7 @@ class Continuations:
         self.solver.add(implies(is_made, both(in_transit, ready)), implies(is_made, self._same_state_in_twin(receiver)))
         if x in self.cut.sent:
             self.solver.add(implies(is_made, self._same_copy_in_twin(copy)))
+        # The delivery violates causal order if another message in the past of x is still on its way here.
         known = {m: True if m == x else now.carried_known[x, m] for m in self.messages}
         others = [m for m in to_here if m != x]
         violates = disj([conj([known[m], now.dests[m, receiver], neg(now.delivered[m, receiver])]) for m in others])
@@ -238,11 +251,13 @@ class Continuations:
             if m in self.cut.sent:  # in the twin, the same delivery must be in causal order
                 needed = conj([known[m], self.twin_dests[m, receiver], neg(now.delivered[m, receiver])])
                 self.solver.add(implies(both(self.wants_twin, violates), neg(needed)))
+        # The effect: x is delivered, and the receiver merges the copy's past and facts (theirs) with its own (ours).
         then.delivered[copy] = either(now.delivered[copy], is_made)
         for m in self.messages:
             then.known[receiver, m] = either(then.known[receiver, m], both(is_made, known[m]))
         for f in self.all_facts:
             m, about = f
+            # The copy brings its facts and those about x itself, but none about the receiver.
             theirs: Bit = False if about == receiver else now.dests[f] if m == x else on_copy[f]
             ours = now.facts[receiver, f]
             # a side that knows the message but lacks the fact has learnt that the fact is obsolete
@@ -267,6 +282,7 @@ class Continuations:
         in_twin = {}
         for m in known:
             for d in self.cut.sent[m].dests:
+                # The later messages n to d, any of which makes the fact (m, d) unnecessary.
                 later = [
                     self.twin_dests[n, d] for n in known if (n, d) in self.twin_dests and m in self.cut.sent[n].known
                 ]

@@ -149,6 +149,8 @@ class Observer:
         """Send the next message of a process and return its id."""
         message = (process, 1 + sum(sender == process for sender, _ in self.dests))
         known, facts = self.states[process].known, self.states[process].facts
+        # Each copy waits for the older messages to its own destination. So the other copies, and the sender, need only
+        # the fact about the new message there.
         for d in dests:
             self.copies[message, d] = Knowledge(known, except_about(facts, dests - {d}))
         kept = except_about(facts, dests) | {(message, d) for d in dests}
@@ -172,6 +174,8 @@ class Observer:
         carried, receiver = self.copies.pop(copy), self.states[at]
         known, about_message = carried.known | {message}, {(message, d) for d in self.dests[message]}
         incoming = except_about(carried.facts | about_message, {at})
+        # A side that knows a message but lacks a fact about it has learnt that the fact is obsolete. So add facts only
+        # about new messages, and then drop those that the copy has dropped.
         kept = receiver.facts | {(m, d) for m, d in incoming if m not in receiver.known}
         kept = frozenset((m, d) for m, d in kept if (m, d) in incoming or m not in known)
         self.states[at] = Knowledge(receiver.known | known, kept)

@@ -82,6 +82,7 @@ class FactMinimiser:
         smallest = self._find_smallest(optimizer, in_set)
         if smallest is None:
             raise AssertionError(f"no set of facts keeps causal order after {self.cut}")
+        # To test uniqueness, search again for a different set that is no larger.
         optimizer.add(z3.Or(*(bit != (fact in smallest) for fact, bit in in_set.items())))
         optimizer.add(z3.AtMost(*in_set.values(), len(smallest)) if in_set else z3.BoolVal(False))
         equally_small = self._find_smallest(optimizer, in_set)

@@ -115,6 +115,7 @@ def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps
     The copy knows no event of the receiver that is not in K. (3) If K has the copy's event, it has all of Q. (4) The
     copy is not yet received, or is duplicated. (5) The union of both pasts is within the bound on sends."""
     copy_past = with_one(Q, of(c))
+    # For events m (known to the state) and n (known to the copy) of one process, one side knows both.
     comparable = Or(has(K, n), has(copy_past, m))
     prefixes = And(Implies(has(K, n), has(K, m)), Implies(has(copy_past, n), has(copy_past, m)))
     return (
@@ -170,6 +171,7 @@ def closure_rules(steps: Steps) -> NamedFormulas:
     def rule(condition: z3.BoolRef, conclusion: z3.BoolRef) -> z3.BoolRef:
         return ForAll([p, K, R, L, C, Q, a, M, A, c], Implies(condition, conclusion))
 
+    # Each rule: the label that disables it, its name in reports, and its formula.
     rules: Sequence[tuple[str, str, z3.BoolRef]] = (
         ("start", "initial states", ForAll([p, L], Implies(starts(p, L), in_states(p, nothing, no_copies, L)))),
         ("move", "a step of a process by itself", rule(And(in_closure, moves(L, A)), in_states(p, K, R, next_state))),
@@ -321,6 +323,7 @@ def receipt_lemmas(s: GlobalState, action: Action) -> NamedFormulas:
     return (*compatible(s.known(to(C)), s.received(to(C)), C, s.known_before(of(C))), front)
 
 
+# X is an arbitrary global state. ONE and OTHER are the sets of just the event M, and of just the event of C.
 X = some_global_state()
 ONE, OTHER = with_one(nothing, M), with_one(nothing, of(C))
 SMALL_MODEL = And(
@@ -349,6 +352,7 @@ def coverage_induction(steps: Steps) -> WitnessedInduction[GlobalState]:
     )
 
 
+# The sorts of a state in the closure (p, K, R, L), and of a copy in it (c, Q, a).
 STATE = (Process, Messages, Copies, Local)
 COPY = (Copy, Messages, Content)
 bad_state = Function("bad_state", *STATE, Bool)
@@ -367,6 +371,7 @@ def coverage(steps: Steps) -> Iterable[Condition]:
     invariant = coverage_induction(steps).hypotheses
     for name, formula in compatible(X.known(to(C)), X.received(to(C)), C, X.known_before(of(C))):
         yield Condition(f"what is together is compatible, {name}", (*invariant, in_transit(X, C)), formula)
+    # Arguments of the `bad_` predicates: first any state and copy of the closure, then those of the real run X.
     state, pair, variables = (p, K, R, L), (C, Q, a), (p, K, R, L, C, Q, a, M, A)
     in_closure = in_states(*state)
     coexist = And(in_closure, in_copies(*pair), to(C) == p, *formulas_of(compatible(K, R, C, Q)))

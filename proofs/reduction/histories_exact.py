@@ -126,9 +126,11 @@ def axioms(steps: Steps) -> NamedFormulas:
 
 def rule_conditions(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the closure rules preserve `well_formed`."""
+    # One case per rule. An initial state knows nothing.
     nothing = Knowledge(to(C), lambda m: BoolVal(False), lambda c: BoolVal(False), lambda m: C)
     for name, formula in well_formed(nothing):
         yield Condition(f"at first {name}", (), formula)
+    # The state HERE performs a new event M. What M records as its past is well formed, and so is the next state.
     state = tuple(formula for _, formula in well_formed(HERE))
     is_new_event = (
         sender(M) == to(C),
@@ -144,6 +146,7 @@ def rule_conditions(steps: Steps) -> Iterable[Condition]:
     after = Knowledge(to(C), lambda m: Or(m == M, HERE.past(m)), HERE.received, HERE.source)
     for name, formula in well_formed(after):
         yield Condition(f"after an event {name}", (*events, *state, *is_new_event, not_yet_known), formula)
+    # The state HERE receives the compatible copy C.
     after_receipt = Knowledge(
         to(C), union, lambda c: Or(c == C, HERE.received(c)), lambda m: If(HERE.past(m), HERE.source(m), C)
     )
@@ -266,6 +269,7 @@ def replay_succeeds(steps: Steps) -> Iterable[Condition]:
     def in_transit(c: z3.ExprRef) -> z3.BoolRef:
         return And(S.done(of(c)), Not(S.received(c)))
 
+    # Each step of the replay is a step of a real run, and the replay is never stuck.
     yield Condition("a receipt is possible", (*given, receipt), And(in_transit(N), to(N) == sender(X)))
     yield Condition("an event is made with its own past", (*given, event),
                     ForAll([m], S.past(sender(X), m) == hb(m, X)))  # fmt: skip
@@ -274,6 +278,7 @@ def replay_succeeds(steps: Steps) -> Iterable[Condition]:
     minimal = And(union(X), Not(S.done(X)), ForAll([m], Implies(And(union(m), Not(S.done(m))), Not(hb(m, X)))))
     yield Condition("an event that no other happened before is next", (*given, minimal), is_next(S, X))
     yield Condition("a last receipt is possible", (*given, last), And(in_transit(N), to(N) == to(C)))
+    # The replay respects FIFO channels if it always takes the oldest of the copies that it still wants.
     for name, guard, wanted in (("a receipt", receipt, own_before(X, c)), ("a last receipt", last, HERE.received(c))):
         unreceived = And(to(c) == to(N), Not(S.received(c)))
         yield Condition(f"at {name} the receiver's own receipts tell which copies ahead are in transit",
@@ -281,6 +286,7 @@ def replay_succeeds(steps: Steps) -> Iterable[Condition]:
         oldest = ForAll([c], Implies(And(ahead(c, N), wanted), S.received(c)))
         yield Condition(f"{name} of the oldest copy that is wanted overtakes nothing", (*given, guard, STRICT, oldest),
                         ForAll([c], Implies(ahead(c, N), Not(in_transit(c)))))  # fmt: skip
+    # When nothing is left to replay, the receiver is in the state HERE, and C is in transit to it.
     end = (*given, all_made(S), ForAll([c], Implies(HERE.received(c), S.received(c))))
     yield Condition("in the end the receiver knows what its state knows", end,
                     ForAll([m], S.past(to(C), m) == HERE.past(m)))  # fmt: skip

@@ -1,5 +1,8 @@
 """Proofs for the Birman-Schiper-Stephenson (BSS) algorithm with one group (ACM TOCS 9(3), 1991).
 
+In BSS every broadcast carries its sender's vector clock. Example: a message of P2 with the timestamp (1, 1, 0) is the
+first of P2, and waits until its receiver has delivered one broadcast of P1.
+
 It is safe and live, its clocks are exact, and weaker delivery tests violate causal order.
 
 The transition system covers any number of processes, with the model's default readings (interpretations of ambiguous

@@ -1,5 +1,9 @@
 """Proofs for the Birman-Schiper-Stephenson (BSS) algorithm with overlapping groups (ACM TOCS 9(3), 1991).
 
+A process keeps one vector clock per group, and a message carries all of them. The receiver waits for the messages
+counted in its own groups. It must also pass on the clocks of other groups, because a causal chain may leave a group and
+come back to it.
+
 It is safe and live, its clocks are exact, and a receiver must merge the vectors of all groups.
 
 The transition system covers any number of processes and groups, with the default readings BSS-1a and BSS-3a. A message

@@ -1,5 +1,9 @@
 """Proofs that the algorithm of Kim and Kim (ICOIN 1996; reading KK-1a) is safe and live, and its set DP is exact.
 
+A broadcast names only its *direct predecessors*: the messages of its past that no other message of that past follows.
+Example: P1 broadcasts a; P2 delivers it and broadcasts b; P3 delivers both and broadcasts c. Then c names only b, since
+b itself waits for a. A *ghost* is state that exists only in the proof.
+
 The number of processes is arbitrary. DP is the set of direct predecessors of a process's next message. The ghost `top`
 maps each message of the past to a message of DP that equals or follows it. Step d2 is the delivery with its count, and
 the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in models/pseudocode.md.
@@ -106,6 +110,7 @@ def rcv(s: KimKim, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Ac
     after = replace(
         s,
         pasts=s.pasts.after_delivery(j, M),
+        # M takes the place of its direct predecessors in DP, so it becomes the top of all that they were the top of.
         top=lambda p, m: If(And(p == j, Or(m == M, s.DPM(M, s.top(j, m)))), M, s.top(p, m)),
         V=steps("d2 count", counted, s.V),
         DP=lambda p, m: If(p == j, DP(m), s.DP(p, m)),
@@ -200,6 +205,7 @@ def sender_test_redundant(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a copy whose direct predecessors are counted is its sender's next message."""
     direct = ForAll([m], Implies(S.DPM(M, m), S.V(j, sender(m)) >= number(m)))
     given = (*HYPOTHESES, in_transit(S, j, M), direct)
+    # Any predecessor M1 of M is, or precedes, a direct one. That one is in j's past, and so M1 is too.
     direct_one = top_before(M, M1)
     follows_M1 = And(S.DPM(M, direct_one), S.pasts.sent(direct_one), Or(direct_one == M1, hb(M1, direct_one)))
     yield Condition(

@@ -1,5 +1,9 @@
 """Proofs for the Prakash-Raynal-Singhal (PRS) algorithm (ICDCS 1996), for any number of processes.
 
+A process remembers, per destination d, the messages that its next message to d must wait for: the *causal barrier*.
+Example: P1 delivers a multicast a of P2 that also goes to P3, so its barrier for P3 has a. P1 then sends b to P3, which
+waits for a, and from now on b alone is the barrier.
+
 It is safe and live, and direct dependencies suffice, but its causal barrier CB is not optimal for broadcasts.
 
 The transition system uses the default readings PRS-1a to PRS-4a and X-5a. The causal barrier CB[d] holds at most one
@@ -111,6 +115,7 @@ def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
         return steps("d2 count", If(And(k == i, l == j), number(M), s.DELIV(j, k, l)), s.DELIV(j, k, l))
 
     def DELIV(k: z3.ExprRef, l: z3.ExprRef) -> z3.ArithRef:
+        # The sender's barrier for itself lists what it had delivered.
         learned = If(l == i, larger(counted(k, l), s.CBM(M, i, k)), counted(k, l))
         return steps("d3", learned, counted(k, l))
 
@@ -138,6 +143,7 @@ def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 def facts(s: PRS) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts that relate CB and DELIV to the causal pasts."""
     sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
+    # The messages of sender a that the stored and the carried barrier name for d.
     in_CB, in_CBM = s.senders.nth(a, s.CB(p, d, a)), s.senders.nth(a, s.CBM(x, d, a))
     copy = And(sent(m), dest(m, d))
     return [

@@ -1,5 +1,8 @@
 """Proofs for Psync (Peterson, Buchholz and Schlichting, ACM TOCS 7(3), 1989), for any number of participants.
 
+Every message is a broadcast that names the latest messages known to its sender, and waits for them. Example: a and b
+are concurrent, and P1 has both. Its next message c names a and b, and the one after that names only c.
+
 With reading PS-1a and reliable channels it preserves causal order, and a copy names at most one message per
 participant. A view is a process's graph of known messages. The ghost `above`, which the steps compute, gives a leaf at
 or after each message, so no reasoning about finite sets is needed. Labels such as d1 are steps of the pseudo-code in
@@ -30,6 +33,7 @@ LABELS = ("s1", "s2", "d1", "d2")
 
 above_before = Function("above_before", Message, Message, Message)
 """above_before(x, m): the value of `above` at the sender of x just before it sends x."""
+# The bound variable of `leaf`, named apart from the variables of the formulas around it.
 ln_ = Const("ln_", Message)
 
 

@@ -1,5 +1,8 @@
 """Proofs for the Raynal-Schiper-Toueg (RST) matrix algorithm (IPL 39, 1991), for any number of processes.
 
+In RST each process counts the messages that it knows of on every channel, and attaches this matrix to each message.
+Example: if a message to P3 carries 2 in the cell (P1, P3), it waits until P3 has delivered two messages of P1.
+
 It is safe and live, and its counters are exact. Three other readings of its steps violate causal order.
 
 The transition system uses the default readings RST-1a to RST-6a, GK-19b and X-5a; `rcv` takes other readings of RST-1
@@ -235,7 +238,8 @@ def theorem(id: str, statement: str, conditions: Callable[[Steps], Iterable[Cond
 TO_ALL = interpretation_of(A=(3, {1, 2}), B=(1, {2}))
 """P3 broadcasts A. P1 delivers it and sends B, which overtakes A at P2."""
 TWO = interpretation_of(A=(3, {1}), B=(3, {1, 2}), C=(2, {1}))
-"""P2 delivers B without knowing of A, which B's matrix counts, so P2's own count is one too small."""
+"""P3 sends A and B to P1, and B also to P2. Under RST-2b, P2 counts B before it learns of A from B's matrix, and so
+knows of one message from P3 to P1 instead of two. Its message C then waits only for A, and overtakes B at P1."""
 
 THEOREMS = (
     theorem("C-B-1-RST", "RST: safety and liveness; each channel is FIFO", safety_and_liveness,

@@ -1,5 +1,9 @@
 """Proofs for the Schiper-Eggli-Sandoz (SES) algorithm (LNCS 392, 1989), for any number of processes.
 
+In SES a process remembers, per destination, the vector time of the latest known sends there. A message carries these
+vectors, and waits until its receiver's clock has reached the one for that receiver. Example: P1 sends a to P3 at time
+(1, 0, 0) and then b to P2. P2 learns the pair (P3, (1, 0, 0)), so its messages to P3 wait for a.
+
 It is safe and live, but violates causal order without step d4.
 
 The transition system uses the default readings SES-1a to SES-3a. V is a set of (destination, vector time) pairs,
@@ -122,6 +126,7 @@ def merge_pairs(ours: Pairs, theirs: Pairs) -> Pairs:
 
 def rcv(s: SES, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which j receives and delivers M."""
+    # Step d3 merges in the pairs that M carries. Step d4 adds M's own time for each of its other destinations.
     ours: Pairs = (lambda d: s.has(j, d), lambda d, a: s.V(j, d, a))
     carried: Pairs = (lambda d: And(s.has_M(M, d), d != j), lambda d, a: s.VM(M, d, a))
     copies: Pairs = (lambda d: And(dest(M, d), d != j), lambda d, a: s.tm(M, a))

@@ -9,6 +9,9 @@ for a wherever both go. The vector clock MCV is meant to mark how far PREV reach
 E1 to E7 (send) and R1 to R8 (receive) are the figure's steps. Ids such as GK-1d name a *reading*, one interpretation of
 an ambiguous step (see models/papers/); `Variant` selects them. The number of processes is arbitrary. A multicast counts
 for all its destinations, a delivery may depend on any event of its process, and no process sends to itself.
+
+A step is written as the new value of each function, in terms of the old state `s`. `steps(label, x, y)` is x in the
+real algorithm, and y if a mutation test disables the step with that label.
 """
 
 from __future__ import annotations
@@ -126,6 +129,8 @@ def local_event(s: GK, i: z3.ExprRef, F: z3.ExprRef, sends: bool, variant: Varia
         return steps("E5", If(advances, 0, s.CONC(i, k, d)), s.CONC(i, k, d))
 
     def new_message(k: z3.ExprRef, d: z3.ExprRef, in_PREV: bool) -> z3.ArithRef:
+        # This is called once for PREV and once for CONC. As printed, the message always counts in CONC. Under GK-1d it
+        # counts in PREV if E1 is true, and in CONC otherwise.
         if not sends or (in_PREV and variant.own_message != "d"):
             return IntVal(0)
         applies = BoolVal(True) if variant.own_message != "d" else advances if in_PREV else Not(advances)
@@ -172,6 +177,7 @@ def receive(s: GK, j: z3.ExprRef, F: z3.ExprRef, x: z3.ExprRef, variant: Variant
     """Return the action in which j delivers the message of x, as event F. Step R3 first counts that message in the
     carried SP or SC; R7 and R8 then merge these into CONC and PREV."""
     i, pasts = proc(x), after_delivery(s.pasts, j, F, x, steps)
+    # The sender's own components of ECV and MCV are equal exactly if E1 was true at the send.
     in_PREV = ecv(x, i) == mcv(x, i) if variant.own_message == "d" else BoolVal(False)
 
     def this_message(k: z3.ExprRef, d: z3.ExprRef, applies: z3.BoolRef) -> z3.ArithRef:
@@ -184,6 +190,7 @@ def receive(s: GK, j: z3.ExprRef, F: z3.ExprRef, x: z3.ExprRef, variant: Variant
         return s.SC(x, k, d) + this_message(k, d, Not(in_PREV))
 
     def CONC(k: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
+        # Merge the counts of the whole past, and take away what the merged PREV counts.
         total = larger(s.CONC(j, k, d) + s.PREV(j, k, d), SP(k, d) + SC(k, d))
         return steps("R7", total - larger(s.PREV(j, k, d), SP(k, d)), s.CONC(j, k, d))
 
@@ -255,6 +262,8 @@ def facts_of_figure_3(s: GK) -> list[tuple[str, z3.BoolRef]]:
     message. So SP counts a send's dependencies, except its sender's messages, which arrive in order."""
     pasts, last_advance = s.pasts, s.known(p)
     sent, in_PREV = And(pasts.happened(x), to(x, d)), index(x, d) <= s.PREV(p, proc(x), d)
+    # `last_advance` numbers p's last event at which E1 was true. The send x is at or before an event g of p up to that
+    # one; `itself` says that x is that very event.
     before_advance = And(pasts.happened(g), proc(g) == p, num(g) <= last_advance, Or(x == g, happens_before(x, g)))
     itself = And(proc(x) == p, num(x) == last_advance)
     e_then_f = And(has_sent(s, e), has_sent(s, f), proc(e) == proc(f), num(e) < num(f))

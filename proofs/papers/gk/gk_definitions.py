@@ -1,5 +1,8 @@
 """Proofs about the vector clocks of Gambhire-Kshemkalyani (GK): Definitions 3 to 5, Proposition 1, Lemma 1, Property 1.
 
+Example: P1 sends a and then b, so its component of ECV is 2 at b. If b depends on a, MCV advances to 2 as well, and b
+must wait for a. If b depends on nothing, MCV stays 0.
+
 An event has two vector clocks (see `semantic_pasts`). ECV covers its causal past. MCV covers a prefix MC of that past
 with all events that it semantically depends on (written ->s), as Definition 3 demands. Definitions 4 and 5 say how to
 compute it; 5.2 is the second rule of Definition 5. The test E1 decides whether MCV must advance to ECV. It looks at the
@@ -50,6 +53,7 @@ from .semantic_pasts import (
 
 S = some_pasts()
 i, j = Consts("i j", Process)
+# F is the event that happens next, X the send whose message F may deliver, and E any other event.
 E, F, X = Consts("E F X", Event)
 
 
@@ -113,6 +117,7 @@ def refute_lemma_1() -> list[Condition]:
 def definitions_agree(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that Definition 4 (events of all processes) equals Definition 5 (own events)."""
     for action, known in local_events(steps):
+        # MCV advances if F depends on an event beyond it: of any process in Definition 4, of i in Definition 5.
         beyond_MCV = And(sem(E, F), num(E) > S.MCV(i, proc(E)))
         advances = depends_after(S, i, F)
         yield Condition(f"GK D45: {action.name}: 4 implies 5", (*known, beyond_MCV), advances)
@@ -147,6 +152,8 @@ def refute_without_ECV() -> list[Condition]:
     """Refute that MCV can be computed without ECV. Two events can agree on MCV and the latest dependency and differ in
     ECV: a process's second event, which depends on its first, may be a send or a delivery."""
     MCV, ECV1, ECV2 = (Function(name, Process, Int) for name in ("MCV_before", "ECV_1", "ECV_2"))
+    # Two pasts with the same MCV and the same number of own events, but each with its own ECV. The claim to refute is
+    # that both give the same new MCV.
     contained = And(MCV(p) <= ECV1(p), MCV(p) <= ECV2(p), MCV(p) >= 0, ECV1(i) == ECV2(i))
     advances = latest_number(F) > MCV(i)
     first, second = If(advances, ECV1(p), MCV(p)), If(advances, ECV2(p), MCV(p))

@@ -108,6 +108,7 @@ def send(s: GKKS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
     )
 
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        # Unlike in KS, M replaces only the messages that it will wait for: those of PREV, and its sender's own.
         covered_by_M = steps("g3", And(dest(M, d), Or(PREV.knows(m), sender(m) == i)), BoolVal(False))
         return If(m == M, steps("g4", dest(M, d), BoolVal(False)), And(s.LOG_D(i, m, d), Not(covered_by_M)))
 
@@ -155,7 +156,9 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
     guard = And(
         in_transit(s, j, M),
         steps("g6", ready(s, j, M), BoolVal(True)),
+        # FIFO: no older copy of the channel is ready.
         ForAll([n], Implies(And(before(n, M), in_transit(s, j, n)), Not(ready(s, j, n)))),
+        # No restriction of the algorithm: this only names a message that the proof of `delivery_lemmas` needs.
         is_maximal(lambda m: And(s.SP(M, m), in_transit(s, j, m)), last_missing(M, j)),
     )
     return Action("a delivery", guard, replace(after, pasts=s.pasts.after_delivery(j, M)))
@@ -243,6 +246,7 @@ def correctness(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"{name} names a destination once for each sender", (*HYPOTHESES, *both_listed), M1 == M2)
 
 
+# The second theorem. It is about one delivery of M at j in any protocol, and uses no logs.
 sem = Function("semantically_before", Message, Message, Bool)
 """sem(m, x): the send of x depends on the send of m."""
 waits_for = Function("waits_for", Message, Bool)

@@ -26,6 +26,7 @@ from .gk_theorems import S as GK
 from .semantic_pasts import Event, dep, happens_before, has_kind, index, may_happen, num, of, proc, to, x
 
 i, j, k = Consts("i j k", Process)
+# A message is named by its send event. X is the message to deliver at j, F that delivery, and Y another event.
 F, X, Y = Consts("F X Y", Event)
 
 counted = Or(index(x, j) <= GK.SP(X, proc(x), j), proc(x) == proc(X))
@@ -44,11 +45,15 @@ def liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a due message can be delivered as the next event F. It passes R1, since the last
     counted message of each sender is delivered, and the channel releases it, since its sender's older ones are."""
     delivered = GK.pasts.delivered
+    # How many messages of k the message X may wait for: all earlier ones of its own sender, else those of SP. `last`
+    # says that Y is the last of them, and `older` that Y is ahead of X in its channel.
     awaited = If(k == proc(X), GK.SP(X, k, j) + GK.SC(X, k, j), GK.SP(X, k, j))
     last = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == k, index(Y, j) == awaited)
     older = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == proc(X), num(Y) < num(X))
+    # The first four conditions below establish these two formulas, from which the fifth derives the guard.
     reached = ForAll([k], And(GK.SC(X, k, j) >= 0, awaited <= GK.DELIV(j, k)))
     in_order = ForAll([Y], Implies(older, delivered(j, Y)))
+    # The inductions for the two kinds of FIFO channel, and for unordered channels with the stronger R1 of GK-2b.
     for variant in (FIFO, DELIVERED_FIFO, TESTED):
         given = (*variant.hypotheses, DUE)
         Y_is_last = (GK.pasts.nth(k, j, awaited) == Y, awaited >= 1)

@@ -2,6 +2,10 @@
 
 Quantifiers are expanded over the named elements, and each step gets fresh state symbols. A `Variant` selects the
 channel and an interpretation of the algorithm's ambiguous steps.
+
+Example: `Script(2, {"x": send(1, 2), "y": send(1, 2, on="x"), "r": delivery(2, "y")})` says that process 1 sends twice
+to process 2, that the second send depends on the first, and that process 2 delivers the second. `Script.run` turns this
+into formulas that Z3 can satisfy only if the algorithm (`gk`) allows the run.
 """
 
 from __future__ import annotations
@@ -73,6 +77,8 @@ class Script:
     def axioms(self) -> Iterable[z3.BoolRef]:
         """Yield the formulas that define the events and exclude any others."""
         yield from distinct(self.universe)
+        # `numbers` counts the events of each process so far, and `number_of` gives each event's position at its
+        # process. The empty name stands for "depends on nothing".
         numbers: dict[int, int] = {}
         number_of = {"": 0}
         for name, scripted in self.events.items():
@@ -80,10 +86,12 @@ class Script:
             number_of[name] = numbers[scripted.at] = numbers.get(scripted.at, 0) + 1
             yield And(proc(E) == process(scripted.at), num(E) == numbers[scripted.at])
             yield And(is_send(E) == bool(scripted.to), is_delivery(E) == bool(scripted.of))
+            # Z3's functions are total, so an event that delivers nothing or depends on nothing points to itself.
             yield of(E) == event(scripted.of or name)
             yield And(latest(E) == event(scripted.on or name), latest_number(E) == number_of[scripted.on])
             yield And(*(to(E, process(d)) == (d in scripted.to) for d in range(1, self.processes + 1)))
             yield And(*(dep(E, event(other)) == (other == scripted.on) for other in self.events))
+        # The script does not fix these two functions, but their values must be among its events.
         for function in (via, source_of):
             yield from range_axioms(function, self.universe)
 
@@ -112,7 +120,11 @@ EVERY_STEP = Script(
 class LayeredInduction(SmallInduction[State]):
     """An induction that refines another, given by `base_invariant` and `base_actions`. Its own
     actions add to their guards and state. Its non-vacuity check is a run with every kind of step, which is stronger
-    than one invariant state per action."""
+    than one invariant state per action.
+
+    The base is the invariant about events and clocks (`gk_definitions.PASTS`), which holds for any order of deliveries.
+    An algorithm only restricts that order, so its proof may assume the base invariant.
+    """
 
     variant: Variant = gk.FIGURE_3
     base_actions: Callable[[State, Steps], Sequence[Action]] = lambda state, steps: ()

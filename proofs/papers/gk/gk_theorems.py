@@ -36,6 +36,7 @@ from .semantic_pasts import Event, ecv, index, mcv, num, pasts_invariant, proc, 
 
 S = gk.some_state()
 i, j, k = Consts("i j k", Process)
+# F is the event that happens next, or a send under consideration. X is the send of another message.
 F, X = Consts("F X", Event)
 
 FIFO_DELIVERY = Variant(channel="fifo-delivery")
@@ -182,6 +183,8 @@ def reduces_to_rst(steps: Steps) -> Iterable[Condition]:
     def with_message(e: z3.ExprRef, matrix: z3.ArithRef) -> z3.ArithRef:
         return matrix + If(And(k == proc(e), to(e, d)), 1, 0)
 
+    # The conditions are named after the steps of RST: s1 attaches the matrix, s2 counts the send, d1 is the delivery
+    # condition, d3 counts the delivery, and d4 and d5 merge the matrices.
     known = (*IS_RST.hypotheses, sent.guard)
     yield Condition("GK RST: s1", known, And(sent.after.SP(F, k, d) == SENT(S, i), sent.after.SC(F, k, d) == 0))
     yield Condition("GK RST: s2", known, SENT(sent.after, i) == with_message(F, SENT(S, i)))

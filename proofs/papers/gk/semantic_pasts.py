@@ -102,12 +102,15 @@ def may_happen(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, after: SemanticPa
         Not(s.happened(f)),
         proc(f) == i,
         num(f) == s.ECV(i, i) + 1,
+        # Direct dependencies are earlier events of i, and `latest` is the last of them.
         ForAll([g], Implies(dep(f, g), And(s.past(i, g), proc(g) == i, num(g) <= latest_number(f)))),
         Or(latest_number(f) == 0, And(dep(f, latest(f)), num(latest(f)) == latest_number(f))),
         latest_number(f) >= 0,
+        # `sem` has every chain of dependencies that ends in f, and nothing else.
         ForAll([e, g], Implies(And(direct, Or(e == g, sem(e, g))), sem(e, f))),
         ForAll([e], Implies(sem(e, f), And(Or(dep(f, last), And(is_delivery(f), last == of(f))),
                                            Or(e == last, sem(e, last))))),
+        # The functions of f record the past, the clocks and the channel positions at this moment.
         ForAll([e], Implies(e != f, happens_before(e, f) == after.past(i, e))),
         Not(happens_before(f, f)),
         ForAll([q], And(ecv(f, q) == after.ECV(i, q), mcv(f, q) == after.MCV(i, q))),
@@ -118,6 +121,7 @@ def may_happen(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, after: SemanticPa
 
 def after_local_event(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, sends: bool, steps: Steps) -> SemanticPasts:
     """Return the pasts after the send or internal event f of i."""
+    # If f depends on an event that MC lacks, MC grows to the whole causal past, including f.
     advances = steps("Definition 5.2", depends_after(s, i, f), z3.BoolVal(False))
 
     def ECV(q: z3.ExprRef) -> z3.ArithRef:
@@ -164,6 +168,7 @@ def pasts_invariant(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
     happened, past, ECV, MCV = s.happened, s.past, s.ECV, s.MCV
     last, kth, source, f_source = via(e, f), s.nth(a, d, v), s.source(p, q), source_of(f, q)
     return [
+        # Events, happened-before and ECV.
         ("what is known has happened", ForAll([p, e], Implies(past(p, e), happened(e)))),
         ("a process knows its events",
          ForAll([e], Implies(happened(e), And(past(proc(e), e), num(e) >= 1, num(e) <= ECV(proc(e), proc(e)))))),
@@ -183,6 +188,7 @@ def pasts_invariant(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
         ("ECV of a past event", ForAll([p, e, q], Implies(past(p, e), ecv(e, q) <= ECV(p, q)))),
         ("ECV of an earlier event",
          ForAll([e, f, q], Implies(And(happened(f), happens_before(e, f)), ecv(e, q) <= ecv(f, q)))),
+        # MCV: it stays within ECV, and MC has the whole past of each of its events.
         ("containment", ForAll([p, q], And(MCV(p, q) >= 0, MCV(p, q) <= ECV(p, q)))),
         ("containment of an event",
          ForAll([f, q], Implies(happened(f), And(mcv(f, q) >= 0, mcv(f, q) <= ecv(f, q))))),
@@ -197,6 +203,7 @@ def pasts_invariant(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
          ForAll([f, q], Implies(And(happened(f), mcv(f, q) > 0),
                                 And(happened(f_source), ecv(f_source, q) == mcv(f, q),
                                     num(f_source) <= mcv(f, proc(f_source)))))),
+        # Dependencies and the kinds of events.
         ("dependencies are local and earlier",
          ForAll([f, g], Implies(And(happened(f), dep(f, g)), And(happens_before(g, f), proc(g) == proc(f))))),
         ("what depends happened later", ForAll([e, f], Implies(And(happened(f), sem(e, f)), happens_before(e, f)))),
@@ -210,6 +217,7 @@ def pasts_invariant(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
         ("a send is no delivery", ForAll([x], Implies(And(happened(x), is_send(x)), Not(is_delivery(x))))),
         ("no process sends to itself", ForAll([x], Implies(happened(x), Not(to(x, proc(x)))))),
         ("what is delivered is sent there", ForAll([d, x], Implies(s.delivered(d, x), And(happened(x), to(x, d))))),
+        # The numbering of each channel's messages.
         ("counts are natural numbers", ForAll([a, d], s.count(a, d) >= 0)),
         ("messages of a channel are numbered",
          ForAll([x, d], Implies(And(happened(x), to(x, d)),

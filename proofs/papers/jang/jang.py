@@ -1,5 +1,8 @@
 """The algorithm of Jang, Park, Cho and Yoon (IEEE FTDCS 1997, Section 4.2) as a Z3 transition system.
 
+Example: P1 sends a to P3, and stores the tuple (a, {P3}). Its next message to P3 is told to wait for a, and P3 is
+struck from the tuple, because waiting for the new message implies waiting for a.
+
 It covers any number of processes, with the default readings (J-3b, and letter a of the others up to J-10). The control
 information CI has a tuple (t, D) per message, where D lists the destinations that the message must still reach.
 Timestamps are the order of a sender's messages, so S1, which counts them, needs no formula. DLV[k] is the last
@@ -7,6 +10,9 @@ delivered message of k, if any. Step labels are those of the paper. `pasts` defi
 `required`). A copy (a message to one destination) carries the sender's tuples as CI_m, and in DC the messages to wait
 for. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
 disable a labelled step.
+
+A step is written as the new value of each relation, in terms of the old state `s`. `steps(label, x, y)` is x in the
+real algorithm, and y if the step with that label is disabled.
 """
 
 from __future__ import annotations
@@ -77,12 +83,14 @@ def send(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
     def CI(m: z3.ExprRef) -> z3.BoolRef:
         return s.tuple(i, m)
 
+    # S2 moves each destination e of M out of the tuples and into DC of the copy to e.
     def constraints(e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         return steps("S2 insert", And(CI(m), s.D(i, m, e)), BoolVal(False))
 
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
         return steps("S2 strike", And(s.D(i, m, d), Not(dest(M, d))), s.D(i, m, d))
 
+    # S3 drops empty tuples, S4 attaches those that are left, and S5 then stores the tuple of M.
     left = steps("S3", prune(CI, D), CI)
 
     def carried(m: z3.ExprRef) -> z3.BoolRef:
@@ -159,6 +167,7 @@ def receive(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
     union, D_union = merge_tuples(s, i, M, steps)
 
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        # R8 keeps a destination only in the newest of a sender's tuples that list it.
         in_newer_tuple = Exists([other], And(union(other), before(m, other), D_union(other, d)))
         return steps("R8", And(D_union(m, d), Not(in_newer_tuple)), D_union(m, d))
 

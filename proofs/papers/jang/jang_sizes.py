@@ -1,5 +1,9 @@
 """Size bounds for the control information CI of Jang et al. (Section 6.1), the role of R6, and equivalence with KS.
 
+The paper bounds the tuples of one sender by n - 1. The idea is to give each tuple a process to itself, its *place*: the
+tuples (a, {P2}) and (b, {P3}) have the places P2 and P3. The printed bound is one too small for a process's own tuples,
+because a send prunes the empty tuples before it adds the new one.
+
 The bounds use an injection from a sender's tuples to processes: `place(p, m)` is a destination still in the tuple's D,
 or any destination of m if D is empty. `jang` defines the transition system; KS is Kshemkalyani-Singhal. CI has a tuple
 per message, whose set D lists the destinations that it must still reach. A copy carries tuples in CI_m, and the
@@ -51,12 +55,14 @@ def size_bound(steps: Steps) -> Iterable[Condition]:
     yield Condition(
         "J-B1: the sender is no place in CI", (*HYPOTHESES, places, S.tuple(p, m)), place(p, m) != sender(m)
     )
+    # The exception: an empty tuple that is not the latest of its sender.
     extra = And(S.tuple(p, m), Not(is_latest_or_nonempty(p, m)))
     yield Condition(
         "J-B1: the empty tuple before the latest is the process's own", (*HYPOTHESES, extra), sender(m) == p
     )
     two_extra = And(same_sender, Not(is_latest_or_nonempty(p, m)), Not(is_latest_or_nonempty(p, n)))
     yield Condition("J-B1: it is one at most", (*HYPOTHESES, two_extra), m == n)
+    # The same for the tuples on a message x, which has no such exception.
     sent = S.pasts.sent(x)
     places = ForAll([m], Implies(S.CI_m(x, m), is_place(lambda d: S.D_m(x, m, d), place_m(x, m), m)))
     same_sender = And(S.CI_m(x, m), S.CI_m(x, n), sender(m) == sender(n), m != n)

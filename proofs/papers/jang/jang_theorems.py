@@ -49,6 +49,7 @@ INDUCTION = SmallInduction(
     delivery_lemmas,
 )
 HYPOTHESES = INDUCTION.hypotheses
+# The algorithm without S3 and R9, which drop empty tuples, and without R8. It still holds exactly the same facts.
 WITHOUT_PRUNING = SmallInduction(
     "Jang with S2, R4, R5 and R6 alone",
     S,
@@ -123,6 +124,8 @@ def latest_kept(steps: Steps) -> Iterable[Condition]:
 
 def disjoint_tuples(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that no two tuples of a sender share a destination: in CI, CI_m, and before R8."""
+    # Of two messages of one sender to d, the later covers the earlier, so only one fact is required. Each condition
+    # gets just the conjuncts that it needs, which keeps Z3 fast.
     axioms = select_facts(MESSAGE_AXIOMS, *(name for name, _ in MESSAGE_AXIOMS))
     order = "a sender's messages happen in their order"
     exact = select_facts(jang.invariant(S), "CI is exact", "a later send to the same destination covers", order)
@@ -134,6 +137,7 @@ def disjoint_tuples(steps: Steps) -> Iterable[Condition]:
     both_list_d = And(sender(m) == sender(n), S.CI_m(x, m), S.D_m(x, m, d), S.CI_m(x, n), S.D_m(x, n, d))
     yield Condition("J-I5: CI_m", (*axioms, *exact, *known, S.pasts.sent(x), both_list_d), m == n)
     tuples, D = jang.merge_tuples(S, i, M, steps)
+    # The same holds in the middle of a delivery, once the tuples are merged. So R8 has nothing to remove.
     _, receipt, *_ = INDUCTION.actions(S, steps)
     all_required = ForAll([m, d], Implies(And(tuples(m), D(m, d)), receipt.after.pasts.required(i, m, d)))
     lemmas = tuple(formula for _, formula in delivery_lemmas(S, receipt))

@@ -1,5 +1,9 @@
 """Proof that transport acknowledgements give causal order without control information, for any number of processes.
 
+The idea: a message leaves its sender only when all its causal predecessors have arrived at their destinations. So every
+input buffer is filled in causal order. Example: P1 sends a to P3 and then b to P2. As b leaves only after a has
+arrived, whatever P2 sends to P3 in response queues up behind a.
+
 The algorithm is that of Mattern and Fuenfrocken (LNCS 938, 1995), with the readings KS-28b, MF-1a, MF-2a and MF-3a. A
 process queues its messages in the buffer OUT. Its transport transmits the next one when the previous one is
 acknowledged. The receiver's transport appends each arrival to the buffer IN and acknowledges it; the application takes

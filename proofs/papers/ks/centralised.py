@@ -1,5 +1,8 @@
 """Proof that a central coordinator gives causal order without control information, for any number of processes.
 
+The idea: a process hears of another's message only after the coordinator has *served* (multicast) it, and the requests
+of one process are served in order. So the coordinator's order extends happened-before, and FIFO channels keep it.
+
 Every message goes to the coordinator, which multicasts one at a time over FIFO channels (Kshemkalyani and Singhal 1998,
 Section 7.1; reading KS-29a). Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the
 shared symbols (`hb`, `dest`). A copy is a message on its way to one destination. A reading is one interpretation of an

@@ -1,5 +1,9 @@
 """Proof that clusters with representatives preserve causal order and never block a message.
 
+Example: a message from p to q in another cluster takes three hops: *up* from p to rep(p), *across* to rep(q), and
+*down* to q. The proof shows that happened-before between messages implies happened-before among the representatives
+(`zone_hb`). So these send messages down in causal order, and the FIFO channels keep that order.
+
 This is the hierarchical organisation of Kshemkalyani and Singhal (KS; 1998, Section 7.1; reading KS-30a). There are any
 number of processes and clusters. A process sends up to its cluster's representative, representatives send across to
 each other in causal order, and each sends down to its cluster. Channels up and down are FIFO and carry no control

@@ -1,5 +1,8 @@
 """The Kshemkalyani-Singhal (KS) algorithm (Distributed Computing 11(2), 1998, Section 4.3) as a Z3 transition system.
 
+Example: P1 sends a to P3, so its log has the entry (a, {P3}). Its next message to P3 carries that entry, and waits
+there for a. The log then drops P3 from the entry, because waiting for the new message implies waiting for a.
+
 It covers any number of processes, with the default readings KS-2b, KS-6a, KS-10a, KS-16a, KS-32a and KS-34a. A
 process's LOG and a copy's O_M have entries, each with the destinations D that a message must still reach. Step labels
 are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`).
@@ -9,6 +12,9 @@ delivered. The initial entries (s, 0, {}) are omitted: they are empty and older 
 distinguishes them from absent entries. A copy is a message on its way to one destination. A reading is one
 interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests disable a labelled
 step.
+
+A step is written as the new value of each relation, in terms of the old state `s`. `steps(label, x, y)` is x in the
+real algorithm, and y if the step with that label is disabled.
 """
 
 from __future__ import annotations

@@ -1,5 +1,8 @@
 """Proof that Kshemkalyani-Singhal (KS) for broadcasts is safe, live and equivalent to Birman-Schiper-Stephenson (BSS).
 
+The idea: if every message goes to everyone, only the newest known message of each sender needs an entry. The log thus
+shrinks to a vector clock: LOG(p, a) = 2 says that p knows the first two broadcasts of a.
+
 In this special case (Section 7.1; reading KS-24a) LOG and O_M hold one clock per sender. The number of processes is
 arbitrary. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`). LOG is
 stored, O_M travels on a copy (a message to one destination), and SR holds the last delivered clock of each sender. A
@@ -150,8 +153,10 @@ BSS_CLOCK_FACTS = select_facts(
 def same_as_bss(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that LOG is the vector clock of BSS, and O_M its timestamp without the send itself. Both
     count the same causal past, so each counts the last message that the other counts, and neither exceeds the other."""
+    # In BSS, V is the vector clock of a process. The timestamp T of a message also counts that message.
     vector = If(a == sender(M), bss.S.T(M, a) - 1, bss.S.T(M, a))
     pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", bss.S.V(p, a))]
+    # Equality is proved as two inequalities, so each pair is taken in both directions.
     for left, clock, right, other_clock in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:
         given = (*KS_CLOCK_FACTS, *BSS_CLOCK_FACTS, S.pasts.sent(M), clock >= 1)
         last_is_M1 = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == clock)

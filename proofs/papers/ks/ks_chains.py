@@ -205,11 +205,13 @@ def copy_names_facts(steps: Steps) -> Iterable[Condition]:
     )
     premise = And(S.pasts.required(Y, m, d), Not(S.pasts.delivered(d, m, d)), S.pasts.causal_order())
     yield Condition("T8: Theorem 2 applies", (*AFTER_LINK, is_first(m), dest(m, d), d != X, d != Y), premise)
+    # Only a chain of three orders m before y's message: y did not send m, and has delivered nothing from its sender.
     third_party = (*AFTER_LINK, is_first(m), sender(m) != X, sender(m) != Y)
     yield Condition("T8: no chain of one", (*third_party, sender(M) == Y), Not(before(m, M)))
     yield Condition("T8: no chain of two", (*third_party, S.pasts.delivered(Y, g, Y)), Not(up_to(m, g)))
 
 
+# The counting argument. It compares whole runs of the family, and so needs no states or steps.
 Run, Memory = z3.DeclareSort("Run"), z3.DeclareSort("Memory")
 r, r1, r2 = Consts("r r1 r2", Run)
 """Arbitrary runs of the family. The sort Memory stands for any control information, stored or sent."""
@@ -285,6 +287,8 @@ def chain_witnesses() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     yield "T8: facts differ", (*DETERMINED, *DIFFER)
 
 
+# The bound KS-22. It needs one more invariant of the arbitrary protocol of `ks_constraints`, whose own invariant is
+# given here as an axiom.
 OWN_DELIVERIES = SmallInduction(
     "any protocol, own deliveries",
     ks_constraints.S,

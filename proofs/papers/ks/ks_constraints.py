@@ -110,7 +110,9 @@ def theorem_2(steps: Steps) -> Iterable[Condition]:
     No other message to d that j knows of follows M1, so d can deliver them all while M1 is delayed. Then j sends M to
     d. If the copy lacks the fact, or d does not wait for it, d delivers M before its predecessor M1.
     """
+    # All of PAST except its last hypothesis, the send of M.
     before_send = (*PAST[:-1], MISSING)
+    # First, d can deliver each other message m that j knows of without M1, and the fact stays required.
     other = And(S.pasts.past(j, m), dest(m, d), m != M1)
     yield Condition("T2: none of the others needs M1 first", (*before_send, other), Not(hb(M1, m)))
     due = ForAll([x], Implies(And(hb(x, m), dest(x, d)), S.pasts.delivered(d, x, d)))
@@ -124,6 +126,7 @@ def theorem_2(steps: Steps) -> Iterable[Condition]:
     due = ForAll([x], Implies(And(hb(x, M), dest(x, d)), S.pasts.delivered(d, x, d)))
     ks_hypotheses = (*KS_KNOWN, ks.in_transit(KS, d, M), due)
     yield Condition("T2: KS delivers what is due", ks_hypotheses, ks.ready(KS, d, M))
+    # Then j sends M, which overtakes M1: either its copy lacks the fact, or d ignores it.
     fact_omitted = (*PAST, MISSING, OTHERS, OMITS_FACT)
     yield Condition("T2: without the fact, M passes the Delivery Condition", fact_omitted, ready(AFTER, d, M))
     overtaken = AFTER.pasts.after_delivery(d, M)

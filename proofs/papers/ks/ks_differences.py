@@ -1,5 +1,8 @@
 """Proof that Kshemkalyani-Singhal (KS) may send only differences on FIFO channels (Section 3.5; reading KS-8b).
 
+Example: the last copy from P1 to P2 stood for the entries of messages a and b, and the next stands for those of b
+(unchanged) and c. It carries only the entry of c and the note "a is removed".
+
 A copy carries the entries of its control information O_M that changed since the last copy to the same process, and
 lists the removed ones. The receiver reconstructs O_M in order of arrival. The proof holds for any O_M and any number of
 processes, so all theorems about `ks` carry over.
@@ -148,8 +151,10 @@ def equals_O_M(number: z3.ArithRef, entry: Fields, D: Fields, x: z3.ExprRef, e: 
 
 def facts(s: Differences) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant: `told` and `heard` are O_M of the last copy sent and of the last one arrived."""
+    # Here `told` and `heard` are messages: the last one sent, and the last one arrived, on the channel from p to e.
     told, heard = s.channels.nth(p, e, s.channels.count(p, e)), s.channels.nth(p, e, s.last(e, p))
     first, previous = index(x, e) == 1, s.channels.nth(sender(x), e, index(x, e) - 1)
+    # Whether m has an entry on the previous copy of the channel, and on the copy of x.
     had, has = And(Not(first), O(previous, e, m)), O(x, e, m)
     unchanged = And(had, same_dests(lambda d: OD(previous, e, m, d), lambda d: OD(x, e, m, d)))
     return [

@@ -1,5 +1,8 @@
 """Proof that Kshemkalyani-Singhal (KS) works with hardware multicast (Section 4.5, first note; reading KS-9a).
 
+Example: P1's log says that message a must still reach P2 and P3, and P1 multicasts b to both. Plain KS tells P2 only "a
+must reach P2". A hardware multicast cannot tailor its copies, so P2 gets both facts and drops the other itself.
+
 All destinations get the same packet with the sender's whole LOG. At the start of RCV(3), each reduces it as SND(2)
 otherwise would. `ks` defines the original steps. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
 state. LOG (stored) and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still
@@ -114,6 +117,7 @@ def same_behaviour(steps: Steps) -> Iterable[Condition]:
     yield Condition("V1: LOG", HYPOTHESES, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
     sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, j))
     carried = And(S.O(x, j, m), S.OD(x, j, m, d))
+    # What plain KS carries: the required facts, except those about the other destinations of x.
     plain_ks = And(required_before(x, m, d), Or(d == j, Not(dest(x, d))))
     yield Condition("V1: what is more is about Dests", (*sent, carried, Not(plain_ks)), And(dest(x, d), d != j))
     yield Condition("V1: nothing is less", (*sent, plain_ks), carried)

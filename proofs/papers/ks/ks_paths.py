@@ -79,6 +79,8 @@ def cover_actions(s: CoverState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]
     snd, rcv = INDUCTION.actions(s.state, steps)
     covered = s.state.pasts.covered
     records_first = ForAll([m, d], first_before(M, m, d) == s.first(j, m, d))
+    # While m is not covered, the ghost holds a candidate, which matters only if this event covers m. At a send that is
+    # M. At a delivery it is the first cover that M's sender knew, or else M.
     sent = CoverState(snd.after, lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), M, s.first(p, m, d)))
     incoming = lambda m, d: If(covered_before(M, m, d), first_before(M, m, d), M)  # noqa: E731
     received = CoverState(
@@ -149,6 +151,8 @@ def theorem_3(steps: Steps) -> Iterable[Condition]:
     for action in (snd, rcv):
         after = action.after.state
         cover = action.after.first(j, m, d)
+        # The argument goes in small steps, each a hypothesis of the next: `cover` is a first covering send, j knows the
+        # deliveries that it knew, it is sent, and so the fact is guaranteed.
         premises = (*given, action.guard, after.pasts.past(j, m), dest(m, d))
         is_covered = after.pasts.covered(j, m, d)
         is_first = Implies(
@@ -164,6 +168,7 @@ def theorem_3(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"T3: it is sent, {action.name}", (*premises, is_first, is_covered), sent)
         proved = (*exact, after.pasts.past(j, m), dest(m, d), is_first, Implies(is_covered, And(delivery_known, sent)))
         yield Condition(f"T3: LOG, {action.name}", (*proved, Not(stored(after, j, m, d))), is_guaranteed(after, j))
+    # A copy to e drops a stored fact about d only if M also goes to d, and that copy carries the fact.
     after = snd.after.state
     exact = tuple(f for name, f in ks.facts(after) if name in ("LOG is exact", "O_M is exact"))
     dropped = Not(carried(after, M, e, m, d))

@@ -142,14 +142,17 @@ def lookahead_step(w: Interpretation, j: int, M: str, letter: str) -> Step[ks.KS
 def refute_lookahead() -> Sequence[Condition]:
     """Refute the four forms of lookahead in `LOOKAHEAD_SKIPS`: form a violates causal order, and forms b to d lose
     required facts from LOG."""
+    # Form a: b arrives early at process 1 and erases the fact that a must reach 2. Then c overtakes a there.
     w = interpretation_of(a=(3, {1, 2}), b=(3, {1, 2}), c=(1, {2}))
     steps = [snd(w, 3, "a"), snd(w, 3, "b"), lookahead_step(w, 1, "b", "a"), rcv(w, 1, "a")]
     run = run_of(w, [*steps, snd(w, 1, "c"), rcv(w, 2, "c")])
     found = [run.condition("V2: causal order, KS-3a", run.state.pasts.causal_order())]
+    # Form b: c arrives at process 1 before b, and shrinks LOG by what process 1 does not yet causally know.
     w = interpretation_of(a=(1, {3}), b=(3, {1}), c=(3, {1, 2}))
     steps = [snd(w, 1, "a"), rcv(w, 3, "a"), snd(w, 3, "b"), snd(w, 3, "c"), lookahead_step(w, 1, "c", "b")]
     run = run_of(w, steps)
     found.append(run.condition("V2: LOG has what is required, KS-3b", nothing_missing(run.state)))
+    # Forms c and d: b arrives at process 2 before a, and its entry displaces that of a.
     for letter in "cd":
         w = interpretation_of(a=(1, {2, 3}), b=(1, {2, 3}))
         run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), lookahead_step(w, 2, "b", letter), rcv(w, 2, "a")])

@@ -1,5 +1,8 @@
 """Sequence numbers on non-FIFO channels (Kshemkalyani and Singhal 1998, Section 7.1; readings KS-31b and KS-31c).
 
+Example: P1 numbers its messages to P2 as 1, 2, 3. If number 3 comes while P2 has seen only number 1, it is held back
+until number 2 has arrived. KS needs no such test: message 2 happened before message 3, so 3 waits for it anyway.
+
 The proofs show, for any number of processes, that the numbers make channels FIFO, and that the KS algorithm does not
 need them. `pasts` defines the shared symbols (`hb`, `dest`). Under KS-31b a copy (a message to one destination) arrives
 only as the next in sequence; under KS-31c that test is part of RCV(1), the delivery condition of KS. The argument
@@ -112,6 +115,7 @@ def channels_are_fifo(steps: Steps) -> Iterable[Condition]:
     fifo = (*HYPOTHESES, S.arrived(j, n), before(m, n), dest(m, j))
     yield Condition("KS-31b: copies arrive in the order of their channel", fifo, S.arrived(j, m))
     earlier = ForAll([m], Implies(And(before(m, M), dest(m, j)), S.arrived(j, m)))
+    # Name the channel's previous message M1. It has arrived, so the receiver's counter is just below M's number.
     previous_is_M1 = S.channels.nth(sender(M), j, index(M, j) - 1) == M1
     is_next = (*HYPOTHESES, S.pasts.sent(M), dest(M, j), Not(S.arrived(j, M)), earlier, previous_is_M1)
     previous_sent = Implies(index(M, j) > 1, And(S.pasts.sent(M1), dest(M1, j), sender(M1) == sender(M),

@@ -1,5 +1,10 @@
 """Proof of serialised broadcast (Kshemkalyani and Singhal 1998, Section 7.1), for any number of processes.
 
+The idea: a token puts all broadcasts in one sequence, which extends happened-before. If each waits for the one before
+it, every process delivers them in that sequence. Example: P1 broadcasts a and passes the token, and P2 broadcasts b,
+which names a. P2 may not have a yet, so even its own copy of b waits. Otherwise a third broadcast, which names only b,
+could overtake a at P2.
+
 Only the holder of a token broadcasts, and a copy names just the previous broadcast (readings KS-25c, KS-25own y). The
 sender's own copy counts as delivered once the broadcast that it names does. The Python model handles all such own
 copies in one step; here each takes its own. Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts`

@@ -1,5 +1,9 @@
 """Proof of serialised multicast (Kshemkalyani and Singhal 1998, Section 7.1), for any number of processes.
 
+The idea: a token puts all sends in one sequence, which extends happened-before. Each copy waits for the previous
+message to its destination. Example: P1 sends a to P3 and passes the token, which records "latest to P3: a". The next
+message to P3 then waits for a, whoever sends it.
+
 Only the holder of a token sends. A vector of the latest message to each process travels with the token and on each copy
 (reading KS-26b). No process sends to itself, so KS-26own is irrelevant. Labels such as d1 are steps of the pseudo-code
 in models/pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). A copy is a message on its way to one

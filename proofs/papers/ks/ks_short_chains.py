@@ -138,6 +138,7 @@ def send(s: Chains, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, read
         Not(s.sent(M)),
         sender(M) == i,
         ForAll([m], Implies(sender(m) == i, s.sent(m) == before(m, M))),
+        # These symbols never change, so the send picks a message M for which they record what i knows now.
         ForAll([m], known_before(M, m) == s.known(i, m)),
         ForAll([m], had(M, m) == s.got(i, m)),
     )
@@ -162,6 +163,8 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
     def latest(a: z3.ExprRef, d: z3.ExprRef) -> tuple[z3.ExprRef, z3.BoolRef]:
         """Return j's updated entry for messages from a to d, and whether it is not 0."""
         value, nonzero = s.latest(j, a, d), s.has_latest(j, a, d)
+        # Step d4 replaces the sender's row of j's matrix by list (1). If j also stores list (2), it may already hold a
+        # newer entry, so both lists are then merged by maximum.
         is_sender_row = And(a == i, i != j)
         newer = Not(And(nonzero, s.has_row(M, d), up_to(s.row(M, d), value)))
         overwrite = And(is_sender_row, newer, s.has_row(M, d)) if reading.records_column else is_sender_row
@@ -180,6 +183,7 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
         _, nonzero = latest(a, d)
         return If(p == j, nonzero, s.has_latest(p, a, d))
 
+    # SR takes M unless it already holds a later message of the same sender.
     def advances_SR(a: z3.ExprRef) -> z3.BoolRef:
         return steps("d3", And(a == i, Not(And(s.has_SR(j, i), before(M, s.SR(j, i))))), BoolVal(False))
 

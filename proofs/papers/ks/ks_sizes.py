@@ -1,5 +1,9 @@
 """Size bounds of Kshemkalyani-Singhal (KS), Section 6.2: entries per sender in LOG and O_M, and complement encoding.
 
+Example: a log has three entries of P1, with the destinations {P2}, {P3} and {}. No destination is in two of them. The
+empty one is the newest, and its message has removed its own destinations from the older ones. So each entry has a
+process to itself, its *place*, and P1 is none of them: there are at most n - 1 entries.
+
 The bounds use an injection from a sender's entries to processes: `place` maps an entry to a destination that it still
 lists, or to any destination of its message if it is empty. `S` is an arbitrary state of the system in `ks`. LOG
 (stored) and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still reach. The
@@ -43,6 +47,7 @@ def entry_bound(steps: Steps) -> Iterable[Condition]:
     yield Condition("S1: places in LOG", (*HYPOTHESES, places, two_entries), place(p, m) != place(p, n))
     yield Condition("S1: the sender is no place in LOG", (*HYPOTHESES, places, S.entry(p, m)), place(p, m) != sender(m))
     sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, e))
+    # The same argument for the copy of x to e: its entries, their destinations and their places.
     O, OD, at = (lambda m: S.O(x, e, m)), (lambda m, d: S.OD(x, e, m, d)), (lambda m: place_m(x, e, m))
     places = ForAll([named], Implies(O(named), is_place(lambda d: OD(named, d), at(named), named)))
     yield Condition("S1: places in O_M", (*sent, places, O(m), O(n), sender(m) == sender(n), m != n), at(m) != at(n))
@@ -69,6 +74,7 @@ def refute_bound_per_sender() -> Sequence[Condition]:
     s = run.state
     two, three = w.process(2), w.process(3)
     c = w.message("c")
+    # The copy of c lists process 2 for a and process 3 for b (`listed`), and neither lists the other (`single`).
     listed = [
         And(s.O(c, two, w.message(name)), s.OD(c, two, w.message(name), d)) for name, d in (("a", two), ("b", three))
     ]

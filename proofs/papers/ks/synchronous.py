@@ -1,5 +1,8 @@
 """Proof that synchronous unicast gives causal order without control information.
 
+The idea: whenever a message is sent, all its causal predecessors are already delivered, so there is nothing that it
+could overtake.
+
 In Kshemkalyani and Singhal (1998, Section 7.1), "a send waits for the delivery" has two readings: both are one atomic
 step (KS-27a), or the sender's next send waits for an acknowledgement while it goes on receiving (KS-27b, the names
 ending in b). The number of processes is arbitrary. `pasts` defines the shared symbols (`hb`, `dest`). A reading is one

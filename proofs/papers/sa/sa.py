@@ -8,6 +8,10 @@ Here a process may send an extra message to any other at any time, so the proofs
 column; `sa_size` treats the threshold. An extra message is in its sender's past, but its delivery adds nothing to the
 receiver's. Ambiguous steps SA-1, 6, 7, 8, 9, 12 and 13 follow interpretation a of models/papers/. Labels such as d1 are
 steps in pseudocode.md, which mutation tests disable through `steps`. `pasts` defines `hb` and `dest`.
+
+Example: column P3 of P1's matrix says "wait for one message of P2 and two of P4". P1 sends P3 an extra message that
+carries this column, and keeps only "wait for one message of P1". `steps(label, x, y)` is x in the real algorithm, and y
+if the step with that label is disabled.
 """
 
 from __future__ import annotations
@@ -154,6 +158,8 @@ def rcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
     """Return the action User Receive: j delivers x."""
     i = sender(x)
 
+    # First update the carried matrix as its sender did after the send: in the columns of x's destinations, x replaces
+    # all other constraints. Then merge it into j's matrix, and clear j's own column, which is satisfied.
     def Mm(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         old = steps("d2 reset", If(And(dest(x, d), a != i), 0, s.Mm(x, a, d)), s.Mm(x, a, d))
         return steps("d2 copies", If(And(dest(x, d), a == i), old + 1, old), old)
@@ -162,6 +168,7 @@ def rcv(s: SA, j: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
         merged = steps("d2 merge", larger(s.M(j, a, d), Mm(a, d)), s.M(j, a, d))
         return steps("d2 zero", If(d == j, 0, merged), merged)
 
+    # For a message m that x brings, j takes over the sender's holder, which is x itself if x goes to d.
     def holder(m: z3.ExprRef, d: z3.ExprRef) -> z3.ExprRef:
         theirs = If(dest(x, d), x, holder_before(x, m, d))
         return If(Or(m == x, hb(m, x)), theirs, s.holder(j, m, d))
@@ -218,6 +225,7 @@ def facts(s: SA) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts about M, DELIV and Mm. An undelivered message m to d is "held" if column d of
     the matrix counts m or a later message to d, its *holder*: d cannot deliver that one before m."""
     of_p, of_x = s.holder(p, m, d), holder_before(x, m, d)
+    # A user message carries all columns, and an extra message only that of its destination.
     has_column = And(s.sent(x), Or(user(x), dest(x, d)))
     return [
         ("DELIV counts messages sent", ForAll([d, a], And(s.DELIV(d, a) >= 0, s.DELIV(d, a) <= s.count(a, d)))),

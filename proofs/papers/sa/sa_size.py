@@ -1,5 +1,9 @@
 """Size bounds for Sanchez-Alvarez (SA), Section 3: the threshold K limits the non-zero entries of every matrix.
 
+Example with n = 4 and K = 5: a matrix has six non-zero entries, three of them in column 2. An extra message to process
+2 replaces these three by one, which leaves four. Z3 has no sums of arbitrary length, so the counts are defined by
+recursion.
+
 Processes are numbered 1 to n. `entries(t, d)` counts the non-zero entries in the first t rows of column d, and
 `total(t)` those in the first t columns. Statements about these sums are proved by induction on t.
 
@@ -78,6 +82,7 @@ def by_induction(
     yield Condition(f"{name}: one more", (*given, t >= 0, t < n, holds(t)), holds(t + 1))
 
 
+# An arbitrary matrix of process i, with its sums. `M.M` is the matrix itself.
 M = make_sums(Function("M", Process, Process, IntSort()))
 NATURAL = ForAll([p, d], M.M(p, d) >= 0)
 OWN_COLUMN_ZERO = ForAll([p], M.M(p, i) == 0)
@@ -141,6 +146,7 @@ def size_bound(steps: Steps) -> Iterator[Condition]:
     yield Condition("SA SZ: repetition ends", (over_threshold(steps), fullest, new_total), after.total(n) < M.total(n))
     sparse_bound = (Implies(ALL_SPARSE, M.total(n) <= n - 1), n - 1 <= K)
     yield Condition("SA SZ: at the end", (*sparse_bound, Not(over_threshold(steps))), M.total(n) <= K)
+    # The rest ties this arithmetic to the transition system: which matrices and columns a step can change.
     sent, _, delivered, extra_delivery = actions(S, steps)
     for action, process in ((sent, i), (delivered, j)):
         others = ForAll([p, a, d], Implies(p != process, action.after.M(p, a, d) == S.M(p, a, d)))
@@ -186,6 +192,7 @@ def refute_one_extra() -> list[Condition]:
     """Refute that one pass suffices (SA-3a), for n = 4 and K = 5: process 1 merges two matrices of at most K entries,
     sends one extra message, and still has more than K."""
     processes, limit = range(1, 5), 5
+    # The matrix of process 1, that on the message which it delivers, and its matrix at the end.
     old, carried, after = (
         {(a, b): Int(f"{name}{a}{b}") for a in processes for b in processes} for name in ("M", "Mm", "M'")
     )
@@ -195,8 +202,10 @@ def refute_one_extra() -> list[Condition]:
         return z3.Sum([If(matrix[a, b] > 0, 1, 0) for a in processes for b in columns])
 
     hypotheses = [x >= 0 for matrix in (old, carried) for x in matrix.values()]
+    # The diagonal and the column of process 1 are empty.
     hypotheses += [x == 0 for (a, b), x in (*old.items(), *carried.items()) if b in (1, a)]
     hypotheses += [entries(old) <= limit, entries(carried) <= limit]
+    # One case for each column that may be the fullest, and so be replaced.
     one_pass = []
     for replaced in (2, 3, 4):
         fullest = And(*(entries(merged, (b,)) <= entries(merged, (replaced,)) for b in (2, 3, 4)))

@@ -1,5 +1,8 @@
 """Proofs for Sanchez-Alvarez (see `sa`): Propositions 1 and 5, Lemmas 2 and 3, Theorems 4 (safety) and 6 (liveness).
 
+The paper argues that no step loses a constraint. Example: a process resets column b when it sends to b. That looks
+weaker, but the new message carries the old column, so whenever b has delivered it, the old constraints hold too.
+
 A matrix is a set of constraints that the deliveries of a later state may satisfy. The paper's "whenever" and "in the
 causal future" are read as "in every later state". A later state satisfies the invariant, has at least the same sends,
 deliveries and DELIV, and the same sent copies; `steps_are_later` shows that every step leads to one. `S` is an
@@ -45,6 +48,7 @@ def actions(s: SA, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
     )
 
 
+# The elements among which the non-vacuity checks look for a model.
 UNIVERSE = {Process: [i, j], Message: [x, y], Int: [z3.IntVal(1), z3.IntVal(2)]}
 
 
@@ -136,6 +140,7 @@ def safety(steps: Steps) -> Iterable[Condition]:
     step than y."""
     x_precedes_y = (user(x), user(y), hb(x, y), dest(x, j), dest(y, j))
     yield Condition("SA T4", (*HYPOTHESES, *x_precedes_y, S.delivered(j, y)), S.delivered(j, x))
+    # The last two actions are the deliveries.
     for action in actions(S, steps)[2:]:
         undelivered = And(S.sent(x), dest(x, j), Not(S.delivered(j, x)))
         yield Condition(f"SA T4: {action.name}: once", (action.guard,), undelivered)
@@ -187,6 +192,7 @@ def liveness(steps: Steps) -> Iterable[Condition]:
 def own_column(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the own column is zero in SA, and equals DELIV in Raynal-Schiper-Toueg (RST)."""
     yield Condition("SA COL", HYPOTHESES, ForAll([p, d], S.M(p, d, p) == 0))
+    # The invariant of RST lacks this equation, so it is proved here by an induction of its own.
     equal = ForAll([p, d], RST.SENT(p, d, p) == RST.DELIV(p, d))
     sent, delivered = rst.snd(RST, i, x), rst.rcv(RST, j, x)
     invariant = rst.HYPOTHESES

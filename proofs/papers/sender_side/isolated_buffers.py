@@ -1,5 +1,9 @@
 """Proof that the isolated-buffers algorithm without eviction obeys the two rules of `permission`, and so causal order.
 
+Messages carry no clocks; senders hold them back instead. Example: P1 sends a to P3 and then b to P2, flagged because a
+is not yet acknowledged. P2 delivers b, but its later messages to P3 stay in its buffer. Once P3 acknowledges a, P1
+sends P2 a permit, and they may leave.
+
 The rules are FIFO delivery, and that a message leaves its sender only when the earlier messages of the processes that
 it has heard from are delivered. A message is flagged if its sender's earlier messages to other processes are not all
 acknowledged. A permit is a control message that confirms that they now are. The algorithm has one output buffer per
@@ -68,16 +72,21 @@ def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
     is_oldest = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))
     has_permits = ForAll([q], Implies(q != j, s.dv(M, q) <= s.lp(i, q)))
     return (
+        # Send: flag M if necessary, and record what its sender has delivered so far.
         with_changes(permission.send(s, M),
                      needs=lambda m: If(m == M, steps("i2", Not(others_acked), BoolVal(False)), s.needs(m)),
                      dv=lambda m, q: If(m == M, s.ld(i, q), s.dv(m, q))),
+        # Transmission: M is the oldest in the buffer for j, and has the permits of all processes except j.
         permission.transmit(s, M, And(is_oldest, steps("i5", has_permits, true))),
+        # Delivery: a message without a flag is its own permit.
         with_changes(permission.deliver(s, M, permission.is_next(s, M)),
                      ld=with_entry(s.ld, j, i, t), lp=with_entry(s.lp, j, i, If(s.needs(M), s.lp(j, i), t))),
+        # An acknowledgement also covers the earlier messages of its channel.
         Action("acknowledgement", And(s.pasts.sent(M), Or(s.delivered(M), Not(honest(j)))),
                replace(s, acked=lambda m: Or(s.acked(m), m == M, And(before(m, M), receiver(m) == j)))),
         Action("grant", And(s.acked(M), s.needs(M), Not(s.granted(M)), steps("i8", others_acked, true)),
                replace(s, granted=with_member(s.granted, M))),
+        # A permit counts only if it is new and its message is delivered.
         Action("permit", s.granted(M),
                replace(s, lp=with_entry(s.lp, j, i, If(And(s.lp(j, i) < t, t <= s.ld(j, i)), t, s.lp(j, i))))),
     )  # fmt: skip

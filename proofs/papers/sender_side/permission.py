@@ -1,5 +1,9 @@
 """Proof that permission to send and FIFO delivery imply causal order, for unicasts among any number of processes.
 
+Causal order is enforced by the sender, which holds a message back, and not by the receiver. Example: P1 sends a to P3
+and then b to P2. P2 delivers b, and its application sends c to P3. P2 has *permission* to transmit c only once a is
+delivered, so c cannot overtake a.
+
 The principle is Almeida's (arXiv 2601.11487), as public summaries state it. This abstract system has no control
 messages or buffers: its guards are the two rules, `has_permission` and `is_next`. `permits` and `isolated_buffers`
 prove that real algorithms obey them. `pasts` defines the shared symbols (`hb`, `dest`).
@@ -60,6 +64,8 @@ def initial(s: SenderState) -> z3.BoolRef:
 def has_permission(s: SenderState, M: z3.ExprRef) -> z3.BoolRef:
     """Return the permission rule: for each n that M's sender delivered before M, all earlier messages of n's sender are
     delivered. Messages from M's receiver and messages to M's sender are exempt."""
+    # M cannot overtake an exempt message. No process sends to itself, so those from M's receiver go elsewhere; and
+    # by FIFO, those to M's sender were delivered before n.
     not_exempt = And(before(m, n), sender(m) != receiver(M), receiver(m) != sender(M))
     return ForAll([m, n], Implies(And(delivered_before(M, n, sender(M)), not_exempt), Not(s.pending(m))))
 

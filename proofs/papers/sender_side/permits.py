@@ -8,6 +8,9 @@ A message is flagged as needing a permit if earlier messages of its sender are u
 message that says that they now are; until it arrives, the receiver holds back its own messages. The two rules are FIFO
 delivery, and that a message leaves only when the earlier messages of the processes that its sender has heard from are
 delivered.
+
+Example: P1 sends a to P3 and then b to P2, flagged because a is not yet acknowledged. P2 delivers b and holds back its
+next message. When P3 acknowledges a, P1 sends the permit for b, and P2 may transmit.
 """
 
 from __future__ import annotations
@@ -110,10 +113,13 @@ class Algorithm:
         has_permits = ForAll([n], Implies(And(self.waits_for(s, M, n), s.needs(n)), s.permitted(n)))
         needs = steps(self.flag_label, Not(earlier_are_acked(s, M)), BoolVal(False))
         return (
+            # Send: M records the previous message of its channel.
             with_changes(permission.send(s, M), ls=with_entry(s.ls, i, j, number(M)),
                          predecessor=lambda m: If(m == M, s.ls(i, j), s.predecessor(m))),
+            # Transmission: in the order of the sends, once the permits are there. Only now is M flagged.
             with_changes(permission.transmit(s, M, And(is_oldest, steps(self.wait_label, has_permits, true))),
                          needs=lambda m: If(m == M, needs, s.needs(m))),
+            # Delivery: FIFO, because M's predecessor must be the last message delivered from its sender.
             with_changes(permission.deliver(s, M, steps(self.fifo_label, s.predecessor(M) == s.ld(j, i), true)),
                          ld=with_entry(s.ld, j, i, number(M))),
             Action("acknowledgement", s.delivered(M), replace(s, acked=with_member(s.acked, M))),
