@@ -4,6 +4,9 @@ C-B-4 (differential vector clocks) and C-B-5 (Psync) are published claims. The i
 Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. A *copy* is a message to one destination. V is a
 process's vector clock, and T a vector rebuilt from the differences on a packet. G is Psync's *view* or *context graph*:
 the known messages, each with its direct predecessors. BSS-4 names an ambiguity of the paper (`precede claims ID`).
+
+Each predicate compares what the algorithm stores or sends with the true causal past, `past`, which the checker
+supplies. Example: if the past has two messages of process 1 and none of process 2, V must be (2, 0).
 """
 
 from __future__ import annotations
@@ -42,9 +45,12 @@ def omitted_components_are_unchanged(packet: Packet, past: Past) -> bool:
 @differential_claim("C-B-4-rebuilt", "the vector last rebuilt of each process is the full vector of its message")
 def rebuilt_vectors_are_complete(state: DifferentialClocksState, past: Past) -> bool:
     """Check each rebuilt vector once its message, whose number the vector contains, is in the causal past."""
-    sent = {s.id: s for s in past.sent}
-    vectors = {sent[i, T[i - 1]]: T for i, T in enumerate(state.T, 1) if (i, T[i - 1]) in sent}
-    return all(full_vector(s, len(T)) == T for s, T in vectors.items())
+    by_id = {s.id: s for s in past.sent}
+    # A vector's component for its own sender is the number of the message that it belongs to.
+    vectors = {
+        by_id[sender, T[sender - 1]]: T for sender, T in enumerate(state.T, 1) if (sender, T[sender - 1]) in by_id
+    }
+    return all(full_vector(sent, len(T)) == T for sent, T in vectors.items())
 
 
 @psync_claim("C-B-5", "the view has at most as many leaves as the conversation has participants")
@@ -63,8 +69,10 @@ def names_one_message_per_sender(packet: Packet) -> bool:
 @claim("C-BSS-1", "bss-groups", "bss-changed", statement="V_g[x] counts the known messages of x in g")
 def group_clocks_count_known_messages(state: BSSGroupsState | BSSChangedState, past: Past) -> bool:
     """Check the invariant behind the delivery condition (step d1), for the groups whose vectors are stored."""
-    stored = {g for g, _ in state.V}
-    return nonzero_components(state.V) == {(g, x): c for (g, x), c in count_by_group(past.sent).items() if g in stored}
+    stored = {group for group, _ in state.V}
+    return nonzero_components(state.V) == {
+        (group, sender): count for (group, sender), count in count_by_group(past.sent).items() if group in stored
+    }
 
 
 @claim(
@@ -75,6 +83,7 @@ def group_clocks_count_known_messages(state: BSSGroupsState | BSSChangedState, p
 def omitted_vectors_are_unchanged(model: BSSChanged, packet: Packet, past: Past) -> bool:
     """Check a packet against the previous message to the same destination, or in the same group (reading BSS-4)."""
     sent = Sent(packet.message, past)
+    # The differences refer to the last message to the same destination (BSS-4a), or to the same group (BSS-4b).
     earlier_sends = [
         s
         for s in past.sent
@@ -82,8 +91,9 @@ def omitted_vectors_are_unchanged(model: BSSChanged, packet: Packet, past: Past)
         and (packet.to in s.message.dests if model.since == "a" else s.message.dests == packet.message.dests)
     ]
     before = full_group_counts(max(earlier_sends, key=lambda s: s.message.number)) if earlier_sends else {}
-    packet_groups = {g for g, _ in packet.control}
-    left_out = {(g, x): c for (g, x), c in before.items() if g not in packet_groups}
+    # The old vectors of the omitted groups, together with those on the packet, must give the full timestamp.
+    packet_groups = {group for group, _ in packet.control}
+    left_out = {(group, sender): count for (group, sender), count in before.items() if group not in packet_groups}
     return left_out | nonzero_components(packet.control) == full_group_counts(sent)
 
 
@@ -91,8 +101,9 @@ def omitted_vectors_are_unchanged(model: BSSChanged, packet: Packet, past: Past)
 def rebuilt_group_vectors_are_complete(state: BSSChangedState, past: Past) -> bool:
     """Check the rebuilt vectors once their message is known; its number is the sum of the sender's components."""
     sent = {s.id: s for s in past.sent}
-    vectors = [((i, sum(T_g[i - 1] for _, T_g in T)), T) for (i, _), T in state.known]
-    return all(full_group_counts(sent[id]) == nonzero_components(T) for id, T in vectors if id in sent)
+    # Pairs of a message id, (sender, number), and the vectors rebuilt for that message, one per group.
+    rebuilt = [((sender, sum(vector[sender - 1] for _, vector in T)), T) for (sender, _), T in state.known]
+    return all(full_group_counts(sent[id]) == nonzero_components(T) for id, T in rebuilt if id in sent)
 
 
 @claim("C-BJ-1", "birman-joseph", statement="a process holds every message of its past, to pass it on (resilience)")
@@ -114,6 +125,7 @@ def leaves_are_latest(state: PsyncState, past: Past) -> bool:
 )
 def garbage_collection_is_safe(state: PsyncState, past: Past) -> bool:
     """Check Psync's rule for garbage collection."""
+    # A participant that has sent a successor of m must have delivered m first.
     delivered = past.delivered
     return all(
         ((m.sender, m.number), d) in delivered
@@ -154,4 +166,4 @@ def full_group_counts(sent: Sent) -> dict[tuple[Group, int], int]:
 
 def nonzero_components(T: Clocks) -> dict[tuple[Group, int], int]:
     """Return the non-zero components of group vector clocks, by (group, process)."""
-    return {(g, x): c for g, T_g in T for x, c in enumerate(T_g, 1) if c}
+    return {(group, process): count for group, vector in T for process, count in enumerate(vector, 1) if count}

@@ -9,6 +9,9 @@ The matrices PREV and CONC count the messages sent inside and outside MC. The pa
 SENT_CONC; on a *copy* (the packet to one destination) they are SP and SC. A claim is about the state after an event,
 or, if it ends in "-msg", about what a send attaches. An id such as GK-6a names one interpretation of an ambiguous
 passage (`precede claims ID`).
+
+The checker passes a predicate the arguments that it names: `state`, or `before` and `after` a step, and the true causal
+`past`. `len(state.DELIV)` is the number of processes.
 """
 
 from __future__ import annotations
@@ -77,6 +80,7 @@ def definitions_agree(process: int, past: Past) -> bool:
 def MC_is_a_prefix(process: int, past: Past) -> bool:
     """Check that MC is closed under happens-before (Section 3.1, between Definitions 4 and 5)."""
     events, MCV = known_events(process, past), last_clocks(process, past).MCV
+    # The maximum of all ECVs that fit within MCV must be MCV itself.
     highest: Vector = {}
     for known in events.values():
         if vector_leq(known.clocks.ECV, MCV):
@@ -184,8 +188,8 @@ def only_MC_is_enforced(model: Any, process: int, before: GKState, event: Any, p
     MCV, n = last_clocks(process, past).MCV, len(before.DELIV)
     MC = count_sent_within(known_pasts(process, past), MCV, n)
     copies = zip(sorted(event.dests), attached_controls(model, before, event, past), strict=True)
-    others = [k for k in range(n) if k + 1 != process]
-    return all(as_counts(control.SP)[k][d - 1] <= MC[k][d - 1] for d, control in copies for k in others)
+    other_rows = [row for row in range(n) if row + 1 != process]
+    return all(as_counts(control.SP)[row][d - 1] <= MC[row][d - 1] for d, control in copies for row in other_rows)
 
 
 @gk_claim("C-GK-SZ", "a copy carries 2n^2 counters")

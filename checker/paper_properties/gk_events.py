@@ -69,8 +69,8 @@ def semantic_past(process: int, past: Past, number: int) -> frozenset[Event]:
     if event.depends_on:
         before = semantic_past(process, past, event.depends_on) | {(process, event.depends_on)}
     if event.kind == "delivery" and event.sent:
-        sender, sent = send_event(event.sent)
-        before |= semantic_past(sender, past_after_send(event.sent), sent) | {(sender, sent)}
+        sender, send_number = send_event(event.sent)
+        before |= semantic_past(sender, past_after_send(event.sent), send_number) | {(sender, send_number)}
     return before
 
 
@@ -87,7 +87,11 @@ def event_clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks,
         if event.kind == "delivery" and event.sent:
             at_send = last_clocks(event.sent.message.sender, past_after_send(event.sent), definition)
             ECV, MCV = vector_max(ECV, at_send.ECV), vector_max(MCV, at_send.MCV)
-        elif any(p > MCV.get(q, 0) for q, p in semantic_past(process, past, number) if q == process or definition == 4):
+        elif any(
+            position > MCV.get(owner, 0)
+            for owner, position in semantic_past(process, past, number)
+            if owner == process or definition == 4
+        ):
             MCV = ECV
         clocks.append(Clocks(ECV, MCV))
     return tuple(clocks)
@@ -123,6 +127,7 @@ def vector_leq(left: Vector, right: Vector) -> bool:
 
 def known_pasts(process: int, past: Past) -> dict[int, Past]:
     """Return, for each process, its own causal past at the last of its events that `past` contains."""
+    # The last known event of another process is its newest known send, which overwrites the older ones below.
     in_order = sorted(past.sent, key=lambda sent: sent.message.number)
     return {sent.message.sender: past_after_send(sent) for sent in in_order} | {process: past}
 

@@ -4,6 +4,11 @@ A *reading*, such as GK-6c, is one interpretation of an ambiguous passage; `prec
 ECV counts the events in the causal past; MCV delimits its prefix MC, whose messages must be delivered first. The
 matrices PREV and CONC count the messages sent inside and outside MC. Definition 3 requires MCV to cover all events on
 which an event depends; Definition 5 and step E1 compute it.
+
+Example: process 1 sends a, b and c, and c depends only on a. Definition 5 moves MCV up to ECV, {1: 3}, so c also waits
+for b. The *smallest* MCV that Definition 3 allows is {1: 1}. The claims that end in "-smallest" ask which results
+survive with that vector, and those in "-before" whether the lemmas hold just before an event. Some are expected to
+fail: the counterexample is the evidence against the reading.
 """
 
 from __future__ import annotations
@@ -42,12 +47,16 @@ def dependencies_go_forward(process: int, past: Past) -> bool:
     """Definition 1, following its second half (GK-10a)."""
     ECV = last_clocks(process, past).ECV
     number = len(past.events)
-    return all(p <= ECV.get(q, 0) and (q, p) != (process, number) for q, p in semantic_past(process, past, number))
+    return all(
+        position <= ECV.get(owner, 0) and (owner, position) != (process, number)
+        for owner, position in semantic_past(process, past, number)
+    )
 
 
 @gk_claim("C-GK-D1-words", "the semantic relation is part of happens-before, if e ->s f means that e depends on f")
 def dependencies_go_backward(process: int, past: Past) -> bool:
     """Definition 1, following its first words (GK-10b): the relation then points backwards in time."""
+    # A relation that points backwards is part of happens-before only if it is empty.
     return not past.events or past.events[-1].depends_on == 0
 
 
@@ -58,7 +67,10 @@ def latest_transitive_is_enough(process: int, past: Past) -> bool:
         return True
     *_, previous, _ = event_clocks(process, past)
     own_MCV = previous.MCV.get(process, 0)
-    latest = max((p for q, p in semantic_past(process, past, len(past.events)) if q == process), default=0)
+    latest = max(
+        (position for owner, position in semantic_past(process, past, len(past.events)) if owner == process), default=0
+    )
+    # E1 tests whether the latest local dependency is beyond MCV: once among all, once among the direct ones.
     return (latest > own_MCV) == (past.events[-1].depends_on > own_MCV)
 
 
@@ -72,7 +84,9 @@ def latest_is_enough_for_a_set(process: int, past: Past) -> bool:
         return True
     MCV = last_clocks(process, past).MCV
     possible = range(1, past.events[-1].depends_on + 1)
-    depends_on = {(process, p) for p in possible}.union(*(semantic_past(process, past, p) for p in possible))
+    depends_on = {(process, number) for number in possible}.union(
+        *(semantic_past(process, past, number) for number in possible)
+    )
     return all(is_in_prefix(event, MCV) for event in depends_on)
 
 
@@ -107,8 +121,8 @@ def CONC_counts_the_rest_before(process: int, before: GKState, past: Past) -> bo
 def smallest_MCV(process: int, past: Past) -> Vector:
     """Return the smallest vector that satisfies Definition 3 at the last event (reading GK-18c)."""
     smallest: dict[int, int] = {}
-    for q, p in semantic_past(process, past, len(past.events)):
-        smallest[q] = max(p, smallest.get(q, 0))
+    for owner, position in semantic_past(process, past, len(past.events)):
+        smallest[owner] = max(position, smallest.get(owner, 0))
     return smallest
 
 

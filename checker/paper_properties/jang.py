@@ -4,6 +4,10 @@ CI is a set of tuples (k, t, D): message t of sender k must still reach each d i
 is a *fact*. A copy carries CI_m and its delivery constraints DC_m; DLV[k] is the last message delivered from k. S1 to
 S3 and R1 to R9 are the paper's send and receive steps. `redundancy_type` defines the five types of facts. A *reading*
 such as J-11a is one interpretation of an ambiguous passage; `precede claims ID` explains readings and claims.
+
+Example: process 1 sends its first message to process 3, and stores (1, 1, {3}). This fact is required. It becomes
+redundant once process 1 learns of the delivery, or sends to process 3 again, which *replaces* it. The predicates judge
+this by the true causal past, `past`, which the checker supplies.
 """
 
 from __future__ import annotations
@@ -24,6 +28,7 @@ Tuples = Iterable[tuple[int, int, frozenset[int]]]
 @jang_claim("C-J-I1", "if DLV_i[j] = t, process i has delivered every message from j up to timestamp t")
 def all_up_to_the_last_are_delivered(process: int, state: Any, past: Past) -> bool:
     """Section 4.1, the meaning of DLV."""
+    # Under reading J-5c, DLV holds the set of all delivered numbers instead of the last one.
     last = [max(value, default=0) if isinstance(value, frozenset) else value for value in state.DLV]
     return all(
         (s.id, process) in past.delivered
@@ -36,8 +41,10 @@ def all_up_to_the_last_are_delivered(process: int, state: Any, past: Past) -> bo
 def later_messages_are_constrained(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.1, the meaning of CI: a send constrains its copies by R1, and a delivery obeys those constraints."""
     if isinstance(event, Packet):
+        # A delivery: of the messages that R1 tests, all known ones to this process are delivered.
         tested: frozenset[Any] = model.tested(event)
         return tested & past.to(process) <= past.delivered_at(process)
+    # A send: each copy makes R1 test every message whose tuple lists the copy's destination.
     return all(
         (k, t) in model.tested(packet)
         for step in iter_steps(model.send(before, event))
@@ -64,6 +71,7 @@ def r6_is_for_multicast(model: Any, before: Any, event: Any, past: Past) -> bool
     """Section 4.3: "Step R6 applies only for multicast communication"."""
     if not isinstance(event, Packet) or any(len(s.message.dests) > 1 for s in past.sent):
         return True
+    # The reading comparison="b" omits R6.
     return facts_after(model, before, event) == facts_after(replace(model, comparison="b"), before, event)
 
 
@@ -82,6 +90,7 @@ def destinations_are_in_one_tuple_of_a_copy(packet: Packet) -> bool:
 @jang_claim("C-J-R2", "S2, R4, R5 and R6 alone remove everything redundant: no other step has to")
 def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3: the facts that remain without S3, R8 and R9 are all required (type 1)."""
+    # These readings omit R8, and let S3 and R9 delete nothing.
     alone = replace(model, strike_older="b", empty_tuples="c")
     own = (event.sender, event.number) if isinstance(event, Message) else None
     return not any(redundancy_type((m, d), process, past) for m, d in facts_after(alone, before, event) if m != own)
@@ -147,10 +156,15 @@ def components_of_copies_are_small(model: Any, before: Any, event: Any) -> bool:
 
 
 def redundancy_type(fact: Fact, process: int, past: Past) -> int | None:
-    """Classify `fact` at `process` (Section 3): 2 or 3 if delivered, 4 or 5 if replaced, None if required (type 1)."""
+    """Classify `fact` at `process` (Section 3): 2 or 3 if delivered, 4 or 5 if replaced, None if required (type 1).
+
+    Types 2 and 4 are the work of `process` itself: it is d, or it sent a later message to d. In types 3 and 5 it has
+    learnt that another process did so.
+    """
     message, d = fact
     if fact in past.delivered:
         return 2 if d == process else 3
+    # The senders of the later messages to d.
     replacing = {s.message.sender for s in past.sent if d in s.message.dests and message in s.past.to(d)}
     if not replacing:
         return None

@@ -4,6 +4,9 @@ A process stores a set CI, and a packet carries a set CI_m, of tuples (k, t, D):
 each d in D. Each such pair of a message and d is a *fact*. A fact is required (type 1), delivered here (2) or elsewhere
 (3), or replaced by a later message to d from this process (4) or from another (5). S2 and S3 are the paper's send
 steps, R4 to R9 its receive steps. Model fields such as `deletion` select interpretations of ambiguous steps by letter.
+
+The paper assigns each type to a step: for example, S2 is to remove only type 4. The model runs a whole send or receipt
+at once, so `find_removals` repeats it in stages and compares the facts before and after each.
 """
 
 from __future__ import annotations
@@ -53,13 +56,20 @@ def removed_by_receive(model: Jang, before: JangState, packet: Packet) -> Iterat
     message, and R8 removes a destination from the older of two tuples. The model runs these three at once, so they
     are told apart by merging with the later ones switched off. R9 deletes only empty tuples.
     """
-    i, _, CI, _ = before
+    receiver, _, CI, _ = before
     k, t, Dests = packet.message
-    own = frozenset({(k, t, Dests if model.inserted == "c" else Dests - {i})})
+    # The tuple that R4 inserts; only reading J-10c leaves the receiver in it.
+    own = frozenset({(k, t, Dests if model.inserted == "c" else Dests - {receiver})})
     keeps_both = model.own_tuple == "c"  # under J-2b and J-2d, R4 replaces the tuple that the copy carries of itself
-    CI_m: Tuples = frozenset((s, v, D) for s, v, D in packet.control.CI if keeps_both or (s, v) != (k, t)) | own
+    CI_m: Tuples = (
+        frozenset(
+            (sender, number, D) for sender, number, D in packet.control.CI if keeps_both or (sender, number) != (k, t)
+        )
+        | own
+    )
     yield "R4", facts_of_tuples(frozenset({(k, t, Dests)})) - facts_of_tuples(own)
     without_R8, without_R6 = replace(model, strike_older="b"), replace(model, strike_older="b", comparison="b")
+    # If R5 deletes while it iterates (J-3a), the order matters, and there are several possible sets `deleted`.
     delete = in_place if model.deletion == "a" else marked
     for deleted in delete(model.redundant(CI, CI_m)):
         after_R5 = facts_of_tuples(without_R6.united(CI, CI_m, deleted))
@@ -75,7 +85,10 @@ def facts_of_tuples(CI: Tuples) -> frozenset[Fact]:
 
 
 def removes_only(step: str, types: set[int], *event: Any) -> bool:
-    """Return whether every fact that `step` removes has one of these redundancy types."""
+    """Return whether every fact that `step` removes has one of these redundancy types.
+
+    `event` holds the arguments of `find_removals`.
+    """
     return all(removal.type in types for removal in find_removals(*event) if removal.step == step)
 
 

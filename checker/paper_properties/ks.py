@@ -9,6 +9,10 @@ two events the *fixed points* of the fact.
 TS(i) is the newest clock among the entries of sender i, and nd_i the number of destinations that they name. In the
 code, `st` is a pair (sender, clock), `D` its destinations, and `len(state.SR)` the number of processes. An id such
 as KS-19b names one interpretation of an ambiguous passage (`precede claims ID`).
+
+The checker passes a predicate the arguments that it names: a `state`, a `packet`, or the states `before` and `after` an
+`event` (a Message for a send, a Packet for a delivery), and the true causal `past`. A claim that ends in "-msg" is
+about O_M instead of LOG.
 """
 
 from __future__ import annotations
@@ -58,6 +62,7 @@ def destinations_are_in_one_entry_of_a_copy(packet: Packet) -> bool:
 def ts_never_decreases(before: Any, after: Any) -> bool:
     """Lemma 2: every step keeps, for each sender, an entry at least as new as before."""
     old_ts, new_ts = newest_clocks(before.LOG), newest_clocks(after.LOG)
+    # -1 stands for a sender without an entry; the initial entries have clock 0.
     return all(old_ts.get(i, -1) >= 0 and new_ts.get(i, -1) >= old_ts[i] for i in range(1, len(before.SR) + 1))
 
 
@@ -77,6 +82,7 @@ def ts_of_a_copy_is_the_newest_known(packet: Packet, past: Past) -> bool:
 def entries_only_shrink(process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
     """Lemma 4: an entry is inserted when its message enters the past, and never later."""
     old_log, known = dict(before.LOG), known_before_event(process, event, past)
+    # An old entry may only lose destinations, and a new one must be about a message that was unknown.
     return all(old_log[st] >= D if st in old_log else st not in known for st, D in after.LOG)
 
 
@@ -85,11 +91,14 @@ def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event
     """Lemma 5, one event at a time: what leaves an event is a subset of what reached it. A missing entry is empty."""
     old_log, sent = dict(before.LOG), find_sent(event, past)
     if isinstance(event, Message):
+        # A send: the new LOG and each copy hold no more than the old LOG and the new message's own entry.
         old_log[event.sender, event.number] = event.dests
         edges = outgoing_entries(model, before, event)
         return all(old_log.get(st, frozenset()) >= D for edge in edges for st, D in edge)
     if not isinstance(event, Packet) or sent is None:
         return True
+    # A delivery has two sources, the old LOG and the copy. For each message that a source knows of, the new LOG holds
+    # no more than that source.
     copy_entries, new_log = {**dict(event.control), sent.id: event.message.dests}, dict(after.LOG)
     on_the_copy = {s.id for s in sent.past.sent} | {sent.id}
     sources = [(old_log, known_before_event(process, event, past)), (copy_entries, on_the_copy)]
@@ -105,6 +114,7 @@ def first_dropped_facts_were_stored(model: Any, process: int, before: Any, event
     if isinstance(event, Message):
         passed_on = frozenset.intersection(*map(facts_of_entries, outgoing_entries(model, before, event)))
         return sent.past.required() - passed_on <= facts_of_entries(before.LOG)
+    # A fact of the copy may be dropped only if its message was known here, or if it is about this process.
     copy_facts = facts_of_entries({**dict(event.control), sent.id: event.message.dests}.items())
     known = known_before_event(process, event, past)
     return all(m in known or d == process or (m, d) in facts_of_entries(after.LOG) for m, d in copy_facts)

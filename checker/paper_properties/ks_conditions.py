@@ -4,6 +4,10 @@ A *fact* says "d must still get M"; a causally later send to d *covers* it. A pr
 (the packet to one destination) carries them. Sufficient condition 1 is printed without a negation: d delivers M at or
 before the event. Claims that end in "-printed" take it literally (interpretation KS-11a); the others negate it
 (KS-11b).
+
+Example: process 1 has sent M to process 3. It must pass the fact on (the fact is *demanded*) until (1) it knows that
+process 3 has delivered M, or (2) it knows of a later send to process 3. From then on the fact is *forbidden*. The
+claims compare these sets, computed from the true causal past, with what the algorithm stores and sends.
 """
 
 from __future__ import annotations
@@ -64,6 +68,7 @@ def enforces_causal_order(packet: Packet, past: Past, demanded: Callable[[Past],
     """Return whether the Delivery Condition, on the facts that `demanded` puts on a copy, delivers all earlier messages
     to its destination first. By induction (Theorem 1) an awaited message follows all its own predecessors."""
     awaited = {(m, d) for m, d in demanded(past) if d == packet.to}
+    # The messages that the copy waits for or knows to be delivered. Their predecessors are then delivered too.
     waited_for = {s for s in past.sent if (s.id, packet.to) in awaited | past.delivered}
     ordered = {s.id for s in waited_for}.union(*(s.past.to(packet.to) for s in waited_for))
     return past.to(packet.to) <= ordered

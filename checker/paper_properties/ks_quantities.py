@@ -2,6 +2,10 @@
 
 An *entry* ((s, t), Dests) is about message t of sender s. Each d in Dests is a *fact*: "d must still get it". A process
 stores its entries in LOG; a *copy*, the packet to one destination, carries them in O_M.
+
+Example: the entries ((1, 1), {2}) and ((1, 2), {3}) hold two facts. The newest clock of sender 1, the paper's TS, is 2,
+and its entries name two destinations, the paper's nd_1. A fact is *required* until its delivery, or a later send to its
+destination, is in the causal past.
 """
 
 from __future__ import annotations
@@ -58,7 +62,7 @@ def has_repeated_destination(entries: Entries) -> bool:
 
 def count_channels(facts: Iterable[Fact]) -> int:
     """Count the distinct pairs (sender, destination) in the facts."""
-    return len({(m[0], d) for m, d in facts})
+    return len({(sender, d) for (sender, _), d in facts})
 
 
 def destination_counts(entries: Entries) -> dict[int, int]:
@@ -84,7 +88,7 @@ def nd_below_n_if_empty(entries: Entries, n: int) -> bool:
 def missing_required_entries(entries: Entries, required: frozenset[Fact]) -> set[MessageId]:
     """Return the messages that have required facts but no entry, although a newer message of their sender has one."""
     newest, stored = newest_clocks(entries), {st for st, _ in entries}
-    return {m for m, _ in required if m not in stored and m[1] < newest.get(m[0], 0)}
+    return {(s, t) for (s, t), _ in required if (s, t) not in stored and t < newest.get(s, 0)}
 
 
 def required_on_packet(packet: Packet, past: Past) -> frozenset[Fact]:
@@ -100,6 +104,8 @@ def find_sent(event: Any, past: Past) -> Sent | None:
 
 def known_before_event(process: int, event: Any, past: Past) -> frozenset[MessageId]:
     """Return the messages in the process's causal past before the event, given `past`, its past after the event."""
+    # The earlier past consists of the messages that the process had sent or delivered, and their pasts. The event's own
+    # message counts only if the process sent it to itself and now receives it.
     current, sent_or_delivered_here = find_sent(event, past), []
     for s in past.sent:
         sent_here = s.message.sender == process and (s != current or isinstance(event, Packet))

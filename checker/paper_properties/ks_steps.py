@@ -36,7 +36,7 @@ def intermediate_logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]
     """Yield, per outcome, LOG before the event and after each step that changes it: SND(3) to (5), or RCV(4), (5)."""
     LOG: Log = dict(before.LOG)
     if isinstance(event, Message):
-        pruned = {st: D - event.dests for st, D in LOG.items()}
+        pruned = {id: D - event.dests for id, D in LOG.items()}
         added = {**pruned, (event.sender, event.number): event.dests}
         yield [LOG, pruned, added, model.purged(added)]
     elif isinstance(event, Packet):
@@ -46,18 +46,20 @@ def intermediate_logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]
 
 def after_RCV3(before: Any, packet: Packet) -> Log:
     """Return O_M after RCV(3), which adds the message's own entry and removes the receiver from all entries."""
-    k, tk, Dests = packet.message
-    return {mt: D - {before.j} for mt, D in {**dict(packet.control), (k, tk): Dests}.items()}
+    sender, clock, Dests = packet.message
+    return {id: D - {before.j} for id, D in {**dict(packet.control), (sender, clock): Dests}.items()}
 
 
 def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[ReceiveSnapshot, ReceiveSnapshot]]:
     """Yield, for each outcome, LOG and O_M after each loop of RCV(4): the first deletes obsolete entries, and the
     second merges O_M into LOG."""
     LOG, O_M = dict(before.LOG), after_RCV3(before, packet)
+    # The first loop deletes after it ends (KS-16a), with one outcome, or while it runs, with several.
     delete = marked if model.deletion == "a" else in_place
     for deleted in delete(model.redundant(LOG, O_M)):
-        loop1 = ReceiveSnapshot(*({st: D for st, D in entries.items() if st not in deleted} for entries in (LOG, O_M)))
-        rest = {mt: D for mt, D in loop1.O_M.items() if mt not in loop1.LOG}
+        loop1 = ReceiveSnapshot(*({id: D for id, D in entries.items() if id not in deleted} for entries in (LOG, O_M)))
+        rest = {id: D for id, D in loop1.O_M.items() if id not in loop1.LOG}
+        # The model's merge ends with the purge of RCV(5). The reading null_entries="c" makes that delete nothing.
         merged = replace(model, null_entries="c").merged(before.j, LOG, O_M, deleted)
         yield loop1, ReceiveSnapshot(merged, rest)
 
@@ -98,10 +100,10 @@ def entries_only_shrink_between(model: Any, process: int, before: Any, event: An
     """Lemma 4 (KS-21b): an entry of LOG never gains a destination, and never returns once deleted."""
     known = known_before_event(process, event, past)
     return all(
-        earlier[st] >= D if st in earlier else st not in known
+        earlier[id] >= D if id in earlier else id not in known
         for run in intermediate_logs(model, before, event)
         for earlier, later in pairwise(run)
-        for st, D in later.items()
+        for id, D in later.items()
     )
 
 

@@ -9,6 +9,10 @@ lost, since b does so only once the carried column is satisfied. So a matrix *de
 columns on the messages that it counts. It *implies* another matrix if it demands at least as much of every process.
 
 An id such as SA-16a names one interpretation of an ambiguous passage (`precede claims ID`).
+
+Example: process 1 has M[2][3] = 1 and sends to process 3. Afterwards it has only M[1][3] = 1, but the message that this
+counts carries M[2][3] = 1, so the new matrix implies the old. In the code, `satisfied(u, v)` says that the vector u is
+at most v, and process p has the index p - 1.
 """
 
 from __future__ import annotations
@@ -50,6 +54,7 @@ def delivered_implies_carried(model: SA, process: int, before: SAState, event: E
     if not isinstance(event, Packet):
         return True
     i, carried = event.sender, event.control
+    # If the receiver now counts m for destination d, then d's column on m is implied, and needs no further check.
     for d in event.message.dests - {process}:
         if after.M[i - 1][d - 1] > carried[i - 1][d - 1]:
             carried = without_column(carried, d)
@@ -77,6 +82,7 @@ def delivered_implies_extra(model: SA, process: int, event: Event, after: SAStat
         return True
     if model.carried == "a":  # the extra message carries one column, not the whole matrix
         return satisfied(event.control, after.DELIV)
+    # It carries the whole matrix: the receiver's column must be satisfied, and the others must be in its matrix.
     return satisfied(column(event.control, process), after.DELIV) and all(
         satisfied(column(event.control, p), column(after.M, p)) for p in process_range(after.M) if p != process
     )
@@ -89,6 +95,7 @@ def delivered_are_counted(model: SA, process: int, event: Event, after: SAState)
         return True
     i = event.sender
     carried_counts: Vector = carried_column(event)
+    # The carried count is that of the sender's earlier messages, so this message is the next one.
     return after.DELIV[i - 1] >= carried_counts[i - 1] + 1
 
 
@@ -97,9 +104,9 @@ def delivered_user_messages_are_counted(process: int, state: SAState, past: Past
     """Proposition 5, for user messages only (SA-16b)."""
     delivered_ids = past.delivered_at(process)
     return all(
-        x <= delivered
-        for i, delivered in enumerate(state.DELIV, 1)
-        for x, id in enumerate(user_messages(past, i, process), 1)
+        position <= delivered
+        for sender, delivered in enumerate(state.DELIV, 1)
+        for position, id in enumerate(user_messages(past, sender, process), 1)
         if id in delivered_ids
     )
 
@@ -185,6 +192,7 @@ def demanded_deliveries(
     since `before` that `M` counts, and the vectors `known`."""
     i = before.i
     sent_to_p = [t for t in transmitted if t.to == p and (isinstance(t, Packet) or counts_extras(model))]
+    # M's count of this process's messages to p has grown by this much, so it covers the first that many new ones.
     newly_counted = max(0, M[i - 1][p - 1] - before.M[i - 1][p - 1])
     columns = [column(M, p), *map(carried_column, sent_to_p[:newly_counted]), *known]
     return tuple(max(counts) for counts in zip(*columns, strict=True))
