@@ -10,6 +10,16 @@ the loop changes must either collect results (`out`), or end up in a field of th
 `clock`). To find the home, the loop is replaced by giving the variable a recognisable unknown value, a *probe*, and
 seeing where the returned state has it. Records are treated field by field; each leaf field is a *part*. Other numbers
 that an iteration reads, such as the sender of the packet, count as arbitrary.
+
+`StepwiseInterpreter` follows each path through the method (`MethodPath`, see `paths`). For a path with a loop, a
+`_LoopTranslator` runs the method twice more, with other code in place of the loop:
+
+1. `_insert_probes`, after which `_find_homes` looks at the returned state;
+2. `_execute_iterations`, which runs the body from an arbitrary state. Each path through it becomes a `Move`.
+
+The result is a `Handler`, as for a method (see `protocol`). A *shape* is an inferred type (`shapes`), and a *slot* a
+hidden variable with the contents of a mutable object (`heap`). Both are discovered on the way, and the translation
+starts again whenever it learns more. Throughout, `at` is the path of a part: its variable's name, then field indexes.
 """
 
 from __future__ import annotations
@@ -56,6 +66,7 @@ OUTER_VARIABLES = {x: smt.variable(f"outer {x.data}", x.sort) for x in (SENDER, 
 OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as they are"
 STATE_ADVICE = "let the loop use only what the method stores in the state afterwards"
 MAX_WIDENINGS = 8
+"""How often a loop is translated with wider shapes, before a variable is taken to nest ever deeper."""
 
 
 class _Widened(Exception):
@@ -121,8 +132,12 @@ class StepwiseInterpreter(MethodInterpreter):
     def _translate_paths(
         self, model: Model, handler: Handler, protocol: SymbolicProtocol
     ) -> list[tuple[Handler, MethodInterpreter]]:
+        """Translate each path through the method, with its loop skipped, and then the loop of each path."""
+
         def call(decisions: list[bool], at_loop: Callable[[MethodPath, Loop], None] | None = None) -> MethodPath:
+            """Execute the path with these outcomes of its tests. `at_loop` replaces its loop; by default nothing."""
             run = self.path_class(handler)(self.load, handler.location, decisions)
+            # With the loop skipped, the moves are the handler's own, so all paths share its choices of queue heads.
             run.at_loop, run.choices = (at_loop, run.choices) if at_loop else (lambda *_: None, self.choices)
             run.written_slots = protocol.written_slots
             run.moves = list(execute_method(run, model, handler, protocol, PRE_STATE if at_loop else STATE))
@@ -135,6 +150,7 @@ class StepwiseInterpreter(MethodInterpreter):
         shape = protocol.state
         widen_shapes(protocol, [move for path in paths for move in path.moves])
         for path in paths:
+            # Once the shape has grown, `translate_protocol` repeats everything, so the loops can wait.
             if path.loop_location and shape == protocol.state:
                 with locate_errors(path.loop_location):
                     translator = _LoopTranslator(protocol, self.load, path.loop_location)
@@ -165,6 +181,7 @@ class _LoopTranslator:
         self.result_lists: dict[PartPath, SymCollection] = {}
         """Arbitrary earlier contents for each part that collects results."""
         self.homes: dict[PartPath, PartPath] = {}
+        """For each part with a home, the path of that field in the state."""
         self.constants: dict[PartPath, Value] = {}
         """The parts that the loop only reads. `_find_homes` keeps those that the state stores, as their fields."""
         self.iterations: list[Iteration] = []
@@ -189,7 +206,9 @@ class _LoopTranslator:
         self._find_homes(_only_move(call(self._insert_probes)).state)
         shape = self.protocol.state
         try:
-            widen_shapes(self.protocol, [result := _only_move(last := call(self._execute_iterations))])
+            last = call(self._execute_iterations)
+            result = _only_move(last)
+            widen_shapes(self.protocol, [result])
         except Unsupported:  # a supposed list of results may be a queue of the state that was always empty so far
             self.result_lists = {at: replace(one, branches=()) for at, one in self.result_lists.items()}
             with suppress(Unsupported):
@@ -250,6 +269,7 @@ class _LoopTranslator:
             if name not in (*call.carried.names, *call.carried.inside) and not (name in sites and sites[name].indexes)
             for at, x in split_parts(call.resolve(value), (name,), in_objects=False) if x not in PROCESS_CONSTANTS
         }  # fmt: skip
+        # A sequence that does not come from the state is taken for a list of results.
         for at, part in carried.items():
             is_stored = isinstance(part, SymCollection) and (
                 part.vector or part.padded or any(map(_is_stored, part.branches))
@@ -280,6 +300,9 @@ class _LoopTranslator:
         give the variables values that stand for the outcome of any number of iterations."""
         scope, initial = call.scope, call.carried.parts
         before, carried = dict(scope.variables), call.carried
+
+        # Sort the variables. The `lasting` ones have a home or collect results. An iteration may also read single
+        # numbers, Booleans and empty sets. The others are `dead`: it must assign them before it reads them.
         lasting = {str(at[0]) for at in (*self.homes, *self.result_lists)}
         scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
         tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
@@ -291,27 +314,34 @@ class _LoopTranslator:
             iterator.spent = True  # each iteration would read it from its beginning
         unreadable: dict[PartPath, Value] = {}
         unreadable |= {(n,): Unsupported(f"{n} is carried between iterations", STATE_ADVICE) for n in dead}
+
+        # At the start of an iteration, a part with a home has the value of that field; others are arbitrary.
         start = {at: recast(self.fields[home], initial[at]) for at, home in self.homes.items()}
         any_values = {at: smt.fresh(x.sort) if isinstance(x, smt.Term) else x for at, x in self.probes.items()}
         start = any_values | start | self.result_lists | flags
 
         def execute_path(decisions: list[bool]) -> Iteration:
+            """Execute one iteration from `start`, along the path with these outcomes of its tests."""
             scope.variables = dict(before)
             call.carried.set_parts(self.constants | start | unreadable)
             body = body_with_test(node) if isinstance(node, ast.While) else node.body
             iteration = Iteration(call, body, lasting, decisions)
             iteration.choices = self.interpreter.choices
+            # An iteration of a `for` loop takes the head of its queue, if there is one.
             queue = start[call.queue] if isinstance(node, ast.For) and call.queue else None
             if queue is None or iteration.fork(sym.to_bool(queue)):
                 if isinstance(node, ast.For):
                     iteration.assign(node.target, MethodInterpreter.head(iteration, queue))
                 iteration.run()
-            for name in (names := [name for name in carried.values if name in live]):
+            names = [name for name in carried.values if name in live]
+            for name in names:
                 iteration.results |= loop_variables.split_like(iteration.read(name), carried.values[name], (name,))
             carried.require_separate(names, iteration.guard, [str(at[0]) for at in self.result_lists])
             for at, value in iteration.results.items():
                 if at in self.probes and not loop_variables.has_type_of(value, start[at]):
                     raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
+            # The next iteration starts like this one. So a `while` loop must end if a flag has changed, and a `for`
+            # loop must have removed exactly the head of its queue.
             if iteration.continues and isinstance(node, ast.While):
                 if not iteration.fork(smt.and_(*(smt.eq(iteration.results[at], x) for at, x in flags.items()))):
                     ends = smt.not_(iteration.evaluate_test(node.test))
@@ -354,6 +384,7 @@ class _LoopTranslator:
             appended = [self.results.abstract(b, i) for i, branches in enumerate(added * 2) for b in branches]
             items = (*sym.branches(first[at]), *appended) if appended else ()
             found[at] = SymCollection(start.kind, items, ordered=True) if appended else first[at]
+        # A part that is neither a result list nor probed must stay as it is, unless it is a set that was empty.
         for iteration, (at, part) in product(self.iterations, first.items()):
             value: Value = iteration.results.get(at, part)
             if at not in self.result_lists and at not in self.probes and value != part:
@@ -373,6 +404,7 @@ class _LoopTranslator:
         effects = sym.map_terms(sym.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
         for one in iteration.obligations:
             self.interpreter.obligations.append(one._replace(formula=_abstract_outer_values(one.formula)))
+        # The move is possible for any values of its remaining variables, such as the key of the entry that it takes.
         heads = [x for choice in iteration.choices.made.values() for x in choice.names] if iteration.choices else []
         bound = tuple(x for x in loop_variables.free_variables(effects) if x is not ME and x not in heads)
         return replace(Move(bound, *effects.items), next_loop=self.handler if iteration.continues else None)
@@ -416,6 +448,7 @@ def _holds_original(state: Value, entry: Value) -> smt.Term:
 
 
 def _is_empty_set(value: Value) -> bool:
+    """Return whether the value is a set or a dict that is known to be empty."""
     return sym.is_a(value, dict, *sym.SETS) and not value.branches
 
 
@@ -460,6 +493,7 @@ def translate_with_loops(
 ) -> SymbolicProtocol:
     """Like `translate_protocol`, but each iteration of a loop over a buffer is a step. Raises Unsupported."""
     protocol, distinct = translate_protocol(model, load, interpreter), dict[object, Handler]()
+    # Of loops with the same formulas, only the first is kept.
     representative = {loop: distinct.setdefault(_canonical_form(loop), loop) for loop in protocol.loops}
     protocol.handlers = [one for one in protocol.handlers if representative.get(one, one) is one]
     for move in (move for handler in protocol.handlers for move in handler.moves):
@@ -481,5 +515,6 @@ def _canonical_form(loop: Handler) -> object:
             formulas += ["delivery", *one.bound, one.test, *one.item.items]
     terms = (term for term in formulas if isinstance(term, smt.Term))
     free = dict.fromkeys(x for term in terms for x in term.free if x not in OUTER_VARIABLES.values())
+    # Number the variables by first occurrence. ME and the parameters of functions ("axis0", ...) have fixed names.
     names = {x: smt.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
     return tuple(smt.substitute(x, names) if isinstance(x, smt.Term) else x for x in formulas)

@@ -3,11 +3,18 @@
 A symbolic value is a snapshot. Each mutable part of it has `origins`, which say which object it is: a `Site`, where
 objects are created, and indexes, such as the process of a row. The current contents of a site are in *slots*: hidden
 variables, one for a collection and one for each field of a record. Branches and loops treat slots like other variables.
-`resolve` brings a snapshot up to date, and `write` changes a slot.
+`resolve` brings a snapshot up to date, and `write` changes a slot. For example:
+
+    M = [[0] * n for p in ...]   # two sites: one for M, and one for all its rows, with the index p
+    row = M[k]                   # a snapshot whose origin is the site of the rows, at the index k
+    row[j] = 1                   # the slot of the rows becomes "the changed row if p == k, else the old one"
+    M[k][j]                      # `resolve` reads that slot at the index k, and finds 1
 
 Where identities are lost, after a loop or between two steps, `Sharing` sums up what is known of them. A site is
 *shared* if one of its objects may have a reference that is not tracked; changing it is refused. Two sites *overlap* if
-they may have an object in common; changing one makes the other unreadable.
+they may have an object in common; changing one makes the other unreadable. The *ancestors* of a site are the site
+itself and the earlier ones whose objects it may have taken over. A *place* is a text such as "state.M[...]" that says
+where in a value an object lies.
 """
 
 from __future__ import annotations
@@ -37,11 +44,14 @@ class Site:
 
     name: str
     serial: int
+    """Counts the sites in the order of their creation, which tells the objects of a loop or a call from older ones."""
     indexes: tuple[Term, ...] = ()
     is_shared: bool = False
     is_view: bool = False
+    """Whether the objects only show the contents of another one, as `d.keys()` does."""
     ancestors: frozenset[Site] = frozenset()
     record: type | None = None
+    """The class of the objects if they have a slot for each field; None for collections."""
     initial: Variables = field(default_factory=dict)
     """The value of each slot when the objects were created."""
     constructor_path: Term | None = None
@@ -137,6 +147,8 @@ class Sharing:
                 shared.add(place)
             for ancestor in site.ancestors:
                 related[ancestor].append(i)
+        # Only occurrences with a common ancestor can be one object. Their places are shared unless Z3 rules that out.
+        # An occurrence is also paired with itself: `[row] * n` has one object at all indexes.
         for i, j in sorted({pair for group in related.values() for pair in combinations_with_replacement(group, 2)}):
             (first, a), (second, b) = found[i], found[j]
             if not {first, second} <= shared and not is_valid(smt.not_(smt.and_(given, _coincide(a, b, i == j)))):
@@ -155,7 +167,7 @@ class Sharing:
 
 def _coincide(a: Branch, b: Branch, is_one_branch: bool) -> Term:
     """Return the formula "two different occurrences, one from each branch, may be the same object"."""
-    if is_one_branch and set(a.bound) <= set(a.item.indexes or ()):
+    if is_one_branch and set(a.bound) <= set(a.item.indexes or ()):  # each item has an object of its own
         return smt.FALSE
     names = {x: smt.fresh(x.sort) for x in b.bound}
     differ = smt.not_(smt.all_equal(a.bound, list(names.values()))) if is_one_branch else smt.TRUE
@@ -179,6 +191,7 @@ class Heap:
         self.barrier, self.barrier_reason = 0, ""
         """Sites with a smaller serial number must not be changed now."""
         self.yielded: set[Site] = set()
+        """The sites of the objects that a running generator has yielded. They must not be changed either."""
         self.reads: list[Site] = []
         """The ancestors of the objects to which expressions have evaluated, in their order."""
         self._names = Counter[str]()
@@ -253,6 +266,7 @@ class Heap:
         return any(memory.get(slot, x) is not x or slot in self.write_only for slot, x in site.initial.items())
 
     def _read(self, origin: Origin, snapshot: Value, memory: Variables) -> Value:
+        """Return the current contents of one object from its slots; the snapshot if it has none in this memory."""
         site: Site | None = origin.site
         if site is None or not site.initial or not site.initial.keys() <= memory.keys():
             return sym.with_origins(snapshot, ())
@@ -261,6 +275,7 @@ class Heap:
         error = Unsupported(f"{site.name} depends on the order of this loop", "read it after the loop, or use a set")
         parts = [error if slot in self.write_only else memory[slot] for slot in site.initial]
         at = {x: index for x, index in zip(site.indexes, origin.indexes, strict=True) if x is not index}
+        # A slot describes all objects of the site; `at` selects this one.
         parts = [Unreadable(x) if isinstance(x, Unsupported) else sym.substitute(x, at) if at else x for x in parts]
         return SymTuple(site.record, tuple(parts)) if site.record else parts[0]
 

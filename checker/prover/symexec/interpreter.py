@@ -3,7 +3,15 @@
 A loop of known length is unrolled. Any other is executed once, for an arbitrary item, and `LoopSummary` derives the
 effect of all iterations from that one. Z3 confirms that their order is irrelevant.
 
-An *accumulator* is a collection that the loop only adds to; other changed variables are *loop-carried*.
+    for k, t in entries:
+        out.append(k)          # `out` is an *accumulator*: the loop only adds to it, and never reads it
+        V[k] = max(V[k], t)    # V is *loop-carried*: an iteration may read what an earlier one has left
+
+In that one execution an accumulator starts empty, and a loop-carried variable with an unknown value. Which variables
+these are, and their *shapes* (inferred types), shows only when the body runs. So `_summarise_loop` repeats it in
+*rounds* until nothing new appears, and `_apply_summary` then sets the values after the loop.
+
+A *slot* is a hidden variable with the contents of a mutable object, and a *site* is where objects are created (`heap`).
 A *cell* is one SMT function of a variable's value (see `shapes`); a `Branch` is a comprehension over loop variables.
 """
 
@@ -48,6 +56,7 @@ class _Source:
     iterable: Value
     watched: set[str]
     is_lazy: bool
+    """Whether the items are computed while the loop runs: by an iterator, or by the `__iter__` of an object."""
     select: Callable[[Value], Value] = lambda items: items
     """Returns the part of the items that is being summarised."""
 
@@ -74,7 +83,7 @@ class _Loop:
     node: ast.For
     items: SymCollection
     source: _Source
-    only_appends: bool
+    only_appends: bool  # whether it is one of several branches of a loop, which may only add to accumulators
     prefix: str  # begins the names of the functions that stand for its variables
     variables: Variables
     write_only: set[str]
@@ -113,6 +122,7 @@ class Interpreter(Statements):
             return self._execute_for(node, items, source)
 
     def _execute_for(self, node: ast.For, items: Value, source: _Source) -> Flow:
+        """Choose how to execute a loop: as a search in a queue, by a summary, or unrolled if its length is known."""
         if sym.is_padded(items) and not any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body)):
             return self._execute_padded(node, items, source)
         is_queue = isinstance(items, SymCollection) and items.ordered and self.choices and not self.depth
@@ -154,10 +164,13 @@ class Interpreter(Statements):
         """Return the items of a loop, and what they depend on while it runs."""
         inherited, first_site = self.iterators[: self.scope.iterators_before], self.heap.count
         values = [self.scope.find(name) for name in scopes.mentioned_names(node.iter)]
+        # Iterators and local functions read variables that the head of the loop does not name.
         hidden = [x for value in values for x in components(value) if isinstance(x, sym.Transient)]
         if any(x not in inherited for x in hidden) and any(n in self.scope.variables for n in self.rebound_names(node)):
             raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
         iterable = self.unwrap(self.evaluate(node.iter))
+        # A plain collection depends on its own slots only. Lazy items may depend on each object that the head reaches
+        # or creates; with a hidden reader, also on all that existed when that was made.
         if not (is_lazy := isinstance(iterable, scopes.OneShotIterator) or _is_object(iterable)):
             watched = [slot for one in sym.origins_of(iterable) for slot in one.site.initial]
         elif hidden:
@@ -252,11 +265,13 @@ class Interpreter(Statements):
         carried = {n: x for n, x in first.items() if n not in (*appended, *targets)}
         effects.shapes |= {n: _widen_shape(None, x) for n, x in carried.items() if n not in effects.shapes}
         carried = {n: x for n, x in carried.items() if effects.shapes[n]}
+        # The loop gives these values new objects. The slots of the objects that are now inside them are left out.
         renewed = carried | {n: x for n, x in appended.items() if n not in self.heap.sites}
         known = Sharing(effects.sharing.ancestors).widen(renewed, smt.FALSE)
         inside = {n for n in first if n in self.heap.sites and known.covers(self.heap.sites[n])}
         effects.sharing = effects.sharing.widen({n: x for n, x in renewed.items() if n not in inside}, self.path)
-        appended, carried = ({n: x for n, x in some.items() if n not in inside} for some in (appended, carried))
+        appended = {n: x for n, x in appended.items() if n not in inside}
+        carried = {n: x for n, x in carried.items() if n not in inside}
         return appended, carried
 
     def _summarise_loop(self, node: ast.For, items: SymCollection, source: _Source, only_appends: bool = False) -> Flow:

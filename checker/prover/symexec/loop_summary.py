@@ -6,7 +6,11 @@ These kinds of loops are supported:
 - Iterations only switch a Boolean in one direction, as in `if late: ready = False`.
 - Iterations add to a number, as in `if late: count += 1`.
 - Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
-A *cell* is one SMT function of a variable's value (see `shapes`); a `Branch` is a comprehension over loop variables.
+
+A variable is encoded by SMT functions, such as V(i) for a vector; their parameters, here i, are its *axes*. A *cell*
+defines one such function (see `shapes`). After one iteration of the first example, the cell of V is "max(V(k), T(k)) if
+i == k, else V(i)". Z3 shows that it changes only at i == k, so k is the *key* of the write, and putting i for k gives
+the value after the loop: max(V(i), T(i)). The iteration is a `Branch`: its loop variables are `bound`, and pass `test`.
 """
 
 from __future__ import annotations
@@ -57,6 +61,7 @@ class LoopSummary:
         return smt.expand(term, self.first)
 
     def _is_unchanged(self, cell: Cell, case: Term) -> bool:
+        """Return whether an iteration provably leaves the function as it is, wherever `case` holds."""
         same = smt.eq(cell.value, cell.symbol(*cell.symbol.axes))
         return is_valid(smt.implies(smt.and_(self.iteration.test, cell.present, case), same))
 
@@ -81,6 +86,7 @@ class LoopSummary:
         value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
         if self.stops is not smt.FALSE or not self._reads_own_indexes(value, tuple(key)):
             return None
+        # Iterations that differ only in these variables write the same index. Only the greatest one may count.
         if extra := [x for x in self.iteration.bound if x not in key]:
             if len(extra) > 1 or extra[0].sort != smt.INT or not self._greatest_wins(extra[0], cell.symbol, group):
                 return None
@@ -112,6 +118,8 @@ class LoopSummary:
         if symbol.sort != smt.BOOL or cell.present is not smt.TRUE or reads_others:
             return None
         for target in (smt.TRUE, smt.FALSE):
+            # Suppose that the flag is not yet `target`; an iteration switches it if it is `target` afterwards. A
+            # `break` is harmless only in an iteration that switches it, since the later ones then change nothing.
             value = smt.expand(cell.value, {symbol: smt.not_(target)})
             switches = value if target is smt.TRUE else smt.not_(value)
             exact = smt.and_(smt.eq(cell.value, smt.ite(switches, target, old)), smt.implies(self.stops, switches))
@@ -135,8 +143,10 @@ class LoopSummary:
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
             return None
+        # In a dict of sets, an item is present if the dict has the key and the set has the item: one level each.
         levels = [c.symbol for c in variable_cells if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
         old, new = smt.and_(*(level(*level.axes) for level in levels)), smt.and_(cell.present, cell.value)
+        # What an iteration adds is what it leaves in a collection that was empty.
         adds = smt.expand(new, dict.fromkeys(levels, smt.FALSE))
         only_adds = smt.implies(test, smt.eq(new, smt.or_(old, adds)))
         if not adds.symbols.isdisjoint(self.changing) or not is_valid(only_adds):

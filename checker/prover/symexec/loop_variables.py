@@ -104,7 +104,10 @@ def arbitrary_like(prototype: Value, name: str, shape: shapes.Shape | None = Non
 
 
 def has_type_of(value: Value, prototype: Value) -> bool:
-    """Return whether code that was executed for `prototype` is correct for the value too."""
+    """Return whether code that was executed for `prototype` is correct for the value too.
+
+    It must have the same class, and be `ordered` or `ascending` if the prototype is: the code may rely on that.
+    """
     if sym.is_vector(prototype):
         fits = sym.is_vector(value) and value.kind is prototype.kind
         return fits and has_type_of(value.at(smt.FIRST_PROCESS), prototype.at(smt.FIRST_PROCESS))
@@ -146,9 +149,11 @@ def opaque_sequence(kind: type, name: str) -> SymCollection:
 def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[Branch]]:
     """Compare a one-branch sequence with its later value; return the test of the kept items, and the appended ones.
 
-    Raises Unsupported if the sequence has changed in another way.
+    After `xs.append(y)`, for example, the test is that of `before`, and there is one appended branch, for y. Raises
+    Unsupported if the sequence has changed in another way.
     """
-    (old,), keep_tests, added = before.branches, list[smt.Term](), list[Branch]()
+    (old,) = before.branches
+    keep_tests, added = list[smt.Term](), list[Branch]()
     error = Unsupported("the loop reorders or replaces the items of a list", "append to it, or leave items out")
     if not sym.is_a(after, before.kind):
         raise error
@@ -156,7 +161,9 @@ def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[B
         if branch.ahead != old.ahead or len(branch.bound) != len(old.bound):
             added.append(branch)
             continue
-        test, item = sym.substitute(sym.tuple_of(*branch[1:3]), dict(zip(branch.bound, old.bound, strict=True))).items
+        # The branch has the order of the old items, so it must consist of those, unchanged and with none before them.
+        old_variables = dict(zip(branch.bound, old.bound, strict=True))
+        test, item = sym.substitute(sym.tuple_of(branch.test, branch.item), old_variables).items
         is_preceded = smt.or_(*(smt.exists(old.bound, x) for x in keep_tests), *(b.test for b in added))
         is_same = item is old.item or (OPAQUE_ITEM not in (item, old.item) and is_valid(sym.equal(item, old.item)))
         if not is_same or are_confusable(item, old.item) or not is_valid(smt.not_(smt.and_(is_preceded, test))):
@@ -183,7 +190,7 @@ def free_variables(value: Value) -> list[smt.Term]:
         found = [x for b in value.branches for x in free_variables(sym.tuple_of(b.test, b.item)) if x not in b.bound]
     elif isinstance(value, SymTuple | sym.Maybe):
         parts = value.items if isinstance(value, SymTuple) else vars(value).values()
-        found = [x for part in (parts) for x in free_variables(part)]
+        found = [x for part in parts for x in free_variables(part)]
     else:
         found = [x for term in sym.terms_of(value) for x in term.free]
     return list(dict.fromkeys(found))
@@ -192,10 +199,17 @@ def free_variables(value: Value) -> list[smt.Term]:
 VARIABLE_PREFIX, RESULT_PREFIX = "loop variable ", "loop result "
 """Prefixes of the symbols for a variable after any number of iterations, and for a list of results."""
 RESULT_ADVICE = "append each message or packet to one list, and put that list into the Step"
+_BEFORE_LOOP, _ORDER_LOST = -1, -2
+"""Stand in for the number of a path: for items from before the loop, and for items whose order is no longer known."""
 
 
 class ResultLists:
-    """Hides the items that iterations append, and restores them in the Step that the method returns."""
+    """Hides the items that iterations append, and restores them in the Step that the method returns.
+
+    Say an iteration appends `p.message`. Its value differs between iterations, so `abstract` gives the code after the
+    loop the list `item(i) for i if marker(i)`, with new functions `item` and `marker` of a position i. `by_iteration`
+    then finds the marker in the Step, checks that the result at i reads `item` at i only, and puts `p.message` back.
+    """
 
     def __init__(self) -> None:
         self._definitions: dict[Symbol, Term] = {}
@@ -207,10 +221,11 @@ class ResultLists:
 
         @cache
         def hide(term: Term) -> Term:
+            """Replace a term that may differ between iterations by a new function of the position."""
             varies = any(symbol.name.startswith((STATE, VARIABLE_PREFIX, RESULT_PREFIX)) for symbol in term.symbols)
             if not varies and term.free.keys() & free <= {ME, SENDER, NUMBER, FROM}:
                 return term
-            if number := smt.as_process(term):
+            if number := smt.as_process(term):  # it must stay recognisable as the number of a process
                 return smt.plus(smt.RANK(hide(number.process)), number.offset)
             args = (repeated.bound[0], *(x for x in term.free if x not in free))
             symbol = Symbol(f"{RESULT_PREFIX}item {len(self._definitions)}", tuple(x.sort for x in args), term.sort)
@@ -222,9 +237,11 @@ class ResultLists:
 
     def by_iteration(self, results: Value, paths: int) -> list[SymCollection]:
         """Return the packets or the messages of the Step that each path through the body adds. Raises Unsupported."""
+        # Each path was appended twice, so that a reordering shows; the second ones are numbered from `paths` on.
         found, order = [list[Branch]() for _ in range(2 * paths)], []
         for branch in sym.branches(results):
             parts = smt.conjuncts(branch.test)
+            # The name of a marker is RESULT_PREFIX and the number of its path.
             markers = (x for x in parts if x.op == "apply" and x.data.name.removeprefix(RESULT_PREFIX).isdigit())
             marker = next(markers, None)
             rest = sym.tuple_of(smt.and_(*(x for x in parts if x is not marker)), branch.item)
@@ -233,12 +250,13 @@ class ResultLists:
                 if not marker or read.data not in self._definitions or read.args[:1] != marker.args:
                     what = "what the step transmits or delivers depends on several iterations of the loop"
                     raise Unsupported(what, RESULT_ADVICE)
-            # `order` lists the paths in the order of their items; -1: from before the loop, -2: the order was lost.
-            path = int(marker.data.name.removeprefix(RESULT_PREFIX)) if marker else -1
-            order += [] if sym.is_a(branch.item, Signal) else [path if branch.ahead or not marker else -2]
+            # `order` lists the paths in the order of their items. The order of signals is not checked.
+            path = int(marker.data.name.removeprefix(RESULT_PREFIX)) if marker else _BEFORE_LOOP
+            if not sym.is_a(branch.item, Signal):
+                order.append(path if branch.ahead or not marker else _ORDER_LOST)
             if marker:
                 test, item = sym.map_terms(rest, partial(smt.expand, definitions=self._definitions)).items
                 found[path].append(Branch(tuple(x for x in branch.bound if x not in marker.args), test, item))
-        if order != sorted(order) or -2 in order:
+        if order != sorted(order) or _ORDER_LOST in order:
             raise Unsupported("the results of the loop are put into another order", RESULT_ADVICE)
         return [SymCollection(tuple, tuple(branches)) for branches in found[:paths]]

@@ -8,6 +8,9 @@ A *buffer loop* handles the *entries* (records, such as waiting packets) of a se
 The default interpreter merges both sides of an `if`. Here each side is a *path* with its own condition, so a path
 either reaches the loop or does not, and an iteration either leaves the loop or does not. `ready[0]` is an arbitrary
 ready entry, unless the buffer is a queue: a proof then covers every order in which Python might take the entries.
+
+A path is found by running the code again from its beginning, with a list of *decisions*: the outcomes of its tests so
+far (`explore_paths`). A *slot* is a hidden variable with the contents of a mutable object (see `heap`).
 """
 
 from __future__ import annotations
@@ -31,6 +34,7 @@ from .statements import Flow
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 MAX_PATHS = 40
+"""Paths multiply with each `if`, and each is executed from the beginning and becomes a move of its own."""
 
 
 class PathInterpreter(ScanInterpreter):
@@ -81,6 +85,7 @@ def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
     prefixes: list[list[bool]] = [[]]
     for prefix in prefixes:
         yield (path := follow(prefix))
+        # The path has answered each new test with True. Each of these answers gives another path, with False.
         prefixes += [[*path.decisions[:i], False] for i in range(len(prefix), len(path.decisions))]
         if len(prefixes) > MAX_PATHS:
             raise Unsupported(f"more than {MAX_PATHS} paths lead to a loop or through it", "use fewer `if` statements")
@@ -126,17 +131,19 @@ class Iteration(PathInterpreter):
         if reached.op != "const" or any(one.kind is ast.Return or one.test is not smt.TRUE for one in exits):
             raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
         self.continues = all(one.kind is ast.Continue for one in exits)
-        for i, write in (
-            enumerate(self.heap.writes[self._first_write :], self._first_write) if self.inner_entries else ()
-        ):
-            if i not in self._inner_writes and self.heap.sites[write.slot].serial < self._first_site:
-                raise Unsupported(f"{write.slot} changes outside the inner loop", ONE_ENTRY_ADVICE)
+        # If each entry of an inner loop counts as an iteration, the code around that loop is repeated for each too.
+        # So it must not change an object that outlives the iteration.
+        if self.inner_entries:
+            for i, write in enumerate(self.heap.writes[self._first_write :], self._first_write):
+                if i not in self._inner_writes and self.heap.sites[write.slot].serial < self._first_site:
+                    raise Unsupported(f"{write.slot} changes outside the inner loop", ONE_ENTRY_ADVICE)
 
     def _choose_any(self, items: Value) -> Value:
         """Return an arbitrary item of the collection, and add to the guard that the collection has it."""
         self.require(has_item := sym.to_bool(items), "there is a first item")
         *others, last = sym.branches(items)
         branch = next((b for b in others if self.next_decision()), last)
+        # The variables of the branch stay free, and name the item. "There is an item" then adds nothing to the guard.
         is_there = smt.implies(self.path, branch.test)
         self.guard = smt.and_(
             *(x for x in smt.conjuncts(self.guard) if x is not has_item or not self.is_certain), is_there
@@ -150,6 +157,7 @@ class Iteration(PathInterpreter):
         if items.ordered:
             with suppress(Unsupported):
                 return super().head(items)
+        # Two reads of `items[0]` must give the same entry, so the choice is remembered.
         if id(items) not in self._chosen_first_items or not self.is_certain:
             found = self._choose_any(items)
             if self.is_certain:
@@ -180,7 +188,7 @@ class Iteration(PathInterpreter):
 
     def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement. An inner loop over entries takes an arbitrary entry."""
-        if self._change_tracker:
+        if self._change_tracker:  # `_find_effect` asks under which conditions a watched variable is assigned
             scope, depth, names, paths = self._change_tracker
             header = node.test if isinstance(node, ast.If) else node
             if self.scope is scope and self.depth == depth and names.intersection(self.rebound_names(header)):
@@ -214,7 +222,9 @@ class Iteration(PathInterpreter):
 
     def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
         """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one."""
-        (entry,), scope, targets = sym.branches(self.iterate(items)), self.scope, scopes.assigned_names([node.target])
+        (entry,) = sym.branches(self.iterate(items))
+        scope, targets = self.scope, scopes.assigned_names([node.target])
+        # Assigning a variable that had a value before the loop counts as an effect. The others are temporary.
         live = {name for name, value in scope.variables.items() if not isinstance(value, Unsupported)}
         watched, start = live.intersection(self.rebound_names(node)).difference(targets), len(self.heap.writes)
         temporary = self._mark_unreadable([name for name in self.rebound_names(node) if name not in watched])
@@ -223,13 +233,15 @@ class Iteration(PathInterpreter):
         any_effect = smt.exists(entry.bound, smt.and_(entry.test, has_effect))
         if not self.fork(any_effect):
             return self.execute_block(node.orelse)
+        # "Some entry has an effect" is replaced below by "this entry has one".
         self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_effect))
+        # If the inner loop may go on after an effect, each further entry is handled by another iteration.
         if repeats := not is_valid(smt.not_(smt.and_(has_effect, continues))):
             self._require_independence(node, items, {one.slot for one in writes})
             self.inner_entries = entry._replace(test=smt.and_(self.guard, entry.test))
             local = [name for name in self.rebound_names(*self.body) if name not in self.lasting]
             scope.variables |= self._mark_unreadable(local)
-            self._find_effect(node, entry, watched)
+            self._find_effect(node, entry, watched)  # raises if the body reads one of those variables
         self.guard = smt.and_(self.guard, entry.test, has_effect)
         self._loop_scopes.append(scope)
         flow = self._execute_iteration(node, entry.item)
@@ -272,4 +284,5 @@ def _are_entries(items: Value) -> bool:
     """Return whether these are records from a set or a queue of the state."""
     found = items.branches if isinstance(items, SymCollection) else ()
     names = (s.name for b in found if b.bound and isinstance(b.item, SymTuple) for s in b.test.symbols)
+    # A name with ".entry" belongs to a collection within an entry (see `shapes`).
     return any(name.startswith(STATE) and ".entry" not in name for name in names)

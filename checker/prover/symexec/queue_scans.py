@@ -1,19 +1,34 @@
 """Translates a `for` loop over a queue in which an iteration depends on earlier ones, without unrolling it.
 
+    blocked, out = False, []
     for p in queue:
+        if not blocked:
+            out.append(p)
         blocked = blocked or p.is_urgent
 
-Here `blocked` holds at the start of p's iteration if it held at first, or some entry ahead of p is urgent. Such a
-formula exists for a Boolean or a set that changes in one direction only; both are called *flags* here. The body may
-also append to a list, remove entries from another, and `break`. A *part* is a leaf field of a variable.
+The queue has an unknown length. But `blocked` never goes back to False, so at the start of p's iteration it equals
+"some entry ahead of p is urgent". With that formula in place of the variable, the iterations are independent: `out`
+becomes the comprehension `p for p in queue if no entry ahead of p is urgent`. A loop that can be translated in this way
+is a *scan*. Its body may do the following:
 
-`_Scan.run` executes the body twice, for an arbitrary entry of the queue:
+- change a *flag*: a Boolean that it only sets or only clears, or a set that only grows or only shrinks;
+- append to a list, or remove items from one;
+- `break`.
 
-1. from the values before the loop, only to learn which parts change;
-2. from unknown values of these parts, which gives the effect of any one iteration.
+`_Scan.run` finds the formulas. It executes the body twice, for an arbitrary entry of the queue:
+
+1. from the values before the loop, only to learn which variables change;
+2. from unknown values of these variables, which gives the effect of any one iteration.
 
 From that effect it derives each flag at the start of an iteration, as above, and then all values after the loop.
-`Carried` has the variables that pass from one iteration to the next. `heap` explains slots, sites and sharing.
+
+Terms from other modules:
+
+- A `Branch` is a comprehension `item for bound if test`, and a queue is a sequence of them (`values`).
+- A *slot* is a hidden variable with the contents of a mutable object. A *site* is where objects are created (`heap`).
+- A *part* is a variable, or an innermost field of it if it is a record. A `PartPath` names it (`loop_variables`).
+- A *shape* is an inferred type, and a *cell* defines one SMT function of a value of that type (`shapes`).
+- An *obligation* is a side condition for the proof, such as "the dict has the key".
 """
 
 from __future__ import annotations
@@ -44,10 +59,14 @@ _serial = count()
 
 
 class Carried:
-    """The variables and slots that a loop may change, with their `values` before it.
+    """The variables and slots that pass from one iteration of a loop to the next.
 
-    The loop replaces all objects inside these values by new ones. Other references to them become unreadable: `inside`
-    has their slots. That is exact only if no iteration makes two of the values share an object, or adds an older one.
+    `values` has their values before the loop, and `parts` the same values split into parts. `names` also lists the
+    variables that first get a value in the loop. `written` are the slots that the loop is known to change.
+
+    The translation replaces all objects inside these values by new ones, so other references to the old objects become
+    unreadable: `inside` has their slots. That is exact only if no iteration makes two of the values share an object, or
+    adds an older one, which `require_separate` checks.
     """
 
     def __init__(self, run: ScanInterpreter, node: ast.stmt, written: Collection[str]) -> None:
@@ -56,9 +75,11 @@ class Carried:
         # The loop changes the collections that its text mutates, and the slots that an earlier attempt has `written`.
         mutated = [x for x in map(run.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict)]
         changed = {slot for x in mutated for origin in x.origins for slot in origin.site.initial} | set(written)
+        # A slot with further indexes stands for many objects, such as all rows of a matrix, and is not carried.
         slots = [n for n in variables if n in changed and set(sites[n].indexes) <= set(run.loop_variables)]
         values = {n: run.resolve(variables[n]) for n in (*run.rebound_names(node), *slots) if n in variables}
         contents = Sharing().widen(values, smt.FALSE)  # only the ancestors matter; FALSE skips the test for sharing
+        # The slots of objects that lie within a carried value are carried as a part of that value.
         self.inside = [n for n in run.heap.slots_in(variables) if contents.covers(sites[n])]
         self.values: Variables = {n: x for n, x in values.items() if n not in self.inside}
         self.names = list(dict.fromkeys([*run.rebound_names(node), *self.values]))
@@ -68,7 +89,7 @@ class Carried:
     def set_parts(self, new: dict[PartPath, Value]) -> None:
         """Replace parts of the variables and slots."""
         run = self.run
-        for name in dict.fromkeys(str(at[0]) for at in new):
+        for name in dict.fromkeys(str(part_path[0]) for part_path in new):
             value = loop_variables.with_parts(run.resolve(run.scope.variables.get(name)), new, (name,))
             if name in self.names:
                 run.renew(name, forget_origins(value), self.sharing)
@@ -88,11 +109,14 @@ class Carried:
     def require_separate(self, names: Iterable[str], given: Term, results: Collection[str] = ()) -> None:
         """Raise Unsupported if an iteration has stored an object twice, or an older one. In `results` it may repeat."""
         values = {name: self.run.read(name) for name in names}
-        found = Sharing().widen(values, given)
-        shared = [x for x in found.shared - self.sharing.shared if not x.startswith(tuple(results))]
-        older = [x for x, sites in found.before(self.first_site).ancestors.items() if sites - {CONSTANT}]
-        if shared or older:
-            raise Unsupported(f"the loop stores an object in {min(shared + older)} that has another name", COPY_ADVICE)
+        sharing = Sharing().widen(values, given)
+        # Both lists have places in the values, such as "state.rows[...]".
+        newly_shared = [x for x in sharing.shared - self.sharing.shared if not x.startswith(tuple(results))]
+        older = [x for x, sites in sharing.before(self.first_site).ancestors.items() if sites - {CONSTANT}]
+        if newly_shared or older:
+            raise Unsupported(
+                f"the loop stores an object in {min(newly_shared + older)} that has another name", COPY_ADVICE
+            )
 
 
 class ScanInterpreter(MethodInterpreter):
@@ -119,13 +143,16 @@ class ScanInterpreter(MethodInterpreter):
         while True:
             no_break_yet, scans = smt.TRUE, list[_Scan]()
             try:
+                # The branches follow each other, so one is reached only if no earlier one has met `break`.
                 for entry in sym.branches(queue):
                     scan = _Scan(self, node, entry._replace(test=smt.and_(entry.test, no_break_yet)), written)
                     scans.append(scan)
                     no_break_yet = smt.and_(no_break_yet, smt.not_(scan.run()))
                     _require(not scan.carried.find_other_slots())
                 changed = dict.fromkeys(one.slot for one in heap.written_since(first_write, first_site))
+                # The loop must not change the queue that it goes through.
                 _require(queue_slots.isdisjoint(changed))
+                # Enclosing code sees one change of each slot, in place of those of the trial executions.
                 heap.writes[first_write:] = [Write(slot, self.path, "") for slot in changed]
                 return True
             except Unsupported:
@@ -141,12 +168,13 @@ class ScanInterpreter(MethodInterpreter):
         self, node: ast.For, entry: Branch, carried: Carried, start: dict[PartPath, Value]
     ) -> tuple[dict[PartPath, Value], Term]:
         """Return the parts in `start` after one iteration, and its `break` condition. The variables are restored."""
-        scope, found, names = self.scope, dict[PartPath, Value](), dict.fromkeys(str(at[0]) for at in start)
+        scope, found = self.scope, dict[PartPath, Value]()
+        names = dict.fromkeys(str(at[0]) for at in start)  # a path begins with the name of its variable
         before = dict(scope.variables)
         carried.set_parts(start)
         with self.assuming(entry.test, entry.bound):
             flow = self._execute_iteration(node, entry.item)
-            _require(not self._join_jumps(flow, ast.Break).exits)
+            _require(not self._join_jumps(flow, ast.Break).exits)  # the body has no `return`
             carried.require_separate(names, self.path)
         for name in names:
             found |= loop_variables.split_like(self.read(name), carried.values[name], (name,))
@@ -163,7 +191,11 @@ def _require(holds: bool) -> None:
 
 
 class _Switch(NamedTuple):
-    """How a loop changes the flag `symbol`: it is `initial` until an iteration in which `when` holds sets `target`."""
+    """How a loop changes a flag: it is `initial` until an iteration in which `when` holds sets it to `target`.
+
+    `symbol` is the unknown that stands for the flag; for a set, its membership predicate. For `blocked` in the example
+    of the module, `initial` is FALSE, `when` is `p.is_urgent`, and `target` is TRUE.
+    """
 
     symbol: Symbol
     when: Term
@@ -175,33 +207,47 @@ class _Scan:
     """Summarises the loop for one branch of the queue, `entry`, by executing the body for an arbitrary item of it."""
 
     def __init__(self, interpreter: ScanInterpreter, node: ast.For, entry: Branch, written: set[str]) -> None:
+        # The loop variable, and the variables that are new in the body, have no value at the start of an iteration.
         for name in interpreter.rebound_names(node):
             if name in scopes.assigned_names([node.target]) or name not in interpreter.scope.variables:
                 interpreter.bind(name, interpreter.order_error(name))
         self.carried = Carried(interpreter, node, written)
-        self.interpreter, self.node, self.entry, self.prefix = interpreter, node, entry, f"loop pass {next(_serial)} "
+        self.interpreter, self.node, self.entry = interpreter, node, entry
+        self.prefix = f"loop pass {next(_serial)} "
+        """Begins the names of the unknowns that stand for the parts at the start of an iteration."""
         self.at_start: dict[Symbol, Term] = {}
-        """The value of each flag and set at the start of an iteration."""
+        """For the unknown of each flag, its value at the start of an iteration, as a formula about earlier entries."""
 
     def run(self) -> Term:
-        """Give the variables their values after the loop; return the formula "some iteration ends with `break`"."""
+        """Give the variables their values after the loop; return the formula "some iteration ends with `break`".
+
+        Three dicts give a value for the path `at` of each part: `first` before the loop, `start` at the beginning of an
+        arbitrary iteration, and `after` at the end of that iteration.
+        """
         run, node, carried = self.interpreter, self.node, self.carried
         first = {at: x for at, x in carried.parts.items() if not isinstance(x, Unsupported)}
+        # Execute the body once to learn which parts change, and their types. Its obligations do not count.
         checkpoint = len(run.obligations)
-        trial, _ = run.try_iteration(node, self.entry, carried, first)  # to learn which parts change, and their types
+        trial, _ = run.try_iteration(node, self.entry, carried, first)
         del run.obligations[checkpoint:]
+
+        # Execute it again, from unknown values.
         start = {at: self._arbitrary_start(f"{self.prefix}{at}", x, trial[at]) for at, x in first.items()}
         after, breaks = run.try_iteration(node, self.entry, carried, start)
         # A part that got no unknown value must not change.
         _require(all(after[at] == x for at, x in first.items() if start[at] is x))
+
+        # Each changing part is a flag, unless it is a sequence. Express the flags by the earlier entries.
         changing = [at for at, x in first.items() if start[at] is not x]
         flags = [at for at in changing if not sym.is_ordered(start[at])]
         switches = {at: self._summarise_flag(first[at], start[at], after[at]) for at in flags}
         breaks = self._in_iteration(breaks)
         # From here on, only the entries count that the loop reaches: those with no `break` ahead of them.
         self.entry = entry = self.entry._replace(test=smt.and_(self.entry.test, smt.not_(self._holds_earlier(breaks))))
-        for i, one in enumerate(run.obligations[checkpoint:], checkpoint):
+        for i, one in enumerate(run.obligations[checkpoint:], checkpoint):  # each must hold for every such entry
             run.obligations[i] = one._replace(formula=smt.implies(entry.test, self._in_iteration(one.formula)))
+
+        # After the loop, a flag has its target if some iteration has switched it.
         for at in changing:
             if at in switches:
                 switch = switches[at]
@@ -213,7 +259,10 @@ class _Scan:
         return smt.exists(entry.bound, smt.and_(entry.test, breaks))
 
     def _arbitrary_start(self, name: str, first: Value, tried: Value) -> Value:
-        """Return an arbitrary value of a part at the start of an iteration; `tried` is its value after the first."""
+        """Return an arbitrary value of a part at the start of an iteration; `tried` is its value after the first.
+
+        A part that is taken for a constant gets `first` itself, by which `run` recognises it.
+        """
         if isinstance(first, Term) and first.sort == smt.BOOL:
             return loop_variables.arbitrary_like(first, name)
         if sym.is_a(first, *sym.SETS) and tried != first:
@@ -221,36 +270,42 @@ class _Scan:
         is_unchanged = isinstance(first, SymCollection) and tried == first
         if not sym.is_a(first, tuple, list) or sym.is_vector(first) or is_unchanged:
             return first
-        found = loop_variables.opaque_sequence(first.kind, name)
+        # A sequence of unknown length. The body can read its items only if all that were seen have a common shape.
+        sequence = loop_variables.opaque_sequence(first.kind, name)
         with suppress(Unsupported):
-            if kinds := [shapes.infer_shape(b.item) for x in (first, tried) for b in sym.branches(x)]:
-                item = shapes.arbitrary_value(reduce(shapes.join, kinds), f"{name}.item", found.branches[0].bound)
-                return replace(found, branches=(found.branches[0]._replace(item=item),))
-        return found
+            if item_shapes := [shapes.infer_shape(b.item) for x in (first, tried) for b in sym.branches(x)]:
+                item = shapes.arbitrary_value(
+                    reduce(shapes.join, item_shapes), f"{name}.item", sequence.branches[0].bound
+                )
+                return replace(sequence, branches=(sequence.branches[0]._replace(item=item),))
+        return sequence
 
     def _holds_earlier(self, test: Term) -> Term:
         """Return the formula "the test holds for some entry ahead of this one"."""
         bound, _, _, ahead = self.entry
         other = self.entry._replace(item=test).freshen()
-        _require(bool(ahead) or not bound)
-        if not ahead:
+        _require(bool(ahead) or not bound)  # a branch with several entries must have an order
+        if not ahead:  # it has a single entry
             return smt.FALSE
         return smt.exists(other.bound, smt.and_(other.test, ahead(*other.bound, *bound), other.item))
 
     def _summarise_flag(self, first: Value, start: Value, after: Value) -> _Switch:
         """Find out whether iterations only set a flag or only clear it, and when. Also record it in `at_start`."""
         shape, symbols = shapes.infer_shape(start), sorted(symbols_in(start) - {smt.RANK})
+        # A flag is encoded by one function, which rules out a set whose entries have further contents.
         _require(len(symbols) == 1 and shapes.join(shape, shapes.infer_shape(after)) == shape)
         (symbol,) = symbols
         require = self.interpreter.require
-        old, new = (next(shapes.to_cells(shape, x, symbol.name, require)).value for x in (first, after))
+        # The definitions of that function before the loop, and after one iteration.
+        initial, updated = (next(shapes.to_cells(shape, x, symbol.name, require)).value for x in (first, after))
         for target in (smt.TRUE, smt.FALSE):
             # Suppose that the flag is not yet `target`. The iteration switches it if it is `target` afterwards.
-            value = smt.expand(new, {symbol: smt.not_(target)})
+            value = smt.expand(updated, {symbol: smt.not_(target)})
             when = value if target is smt.TRUE else smt.not_(value)
-            if self._has_no_unknowns(when) and is_valid(smt.eq(new, smt.ite(when, target, symbol(*symbol.axes)))):
-                self.at_start[symbol] = smt.ite(self._holds_earlier(when), target, old)
-                return _Switch(symbol, when, target, old)
+            # The condition may not read another changing part, and without it the flag must keep its value.
+            if self._has_no_unknowns(when) and is_valid(smt.eq(updated, smt.ite(when, target, symbol(*symbol.axes)))):
+                self.at_start[symbol] = smt.ite(self._holds_earlier(when), target, initial)
+                return _Switch(symbol, when, target, initial)
         raise Unsupported("the loop switches a flag on and off", ORDER_ADVICE)
 
     def _has_no_unknowns(self, term: Term) -> bool:
@@ -263,13 +318,17 @@ class _Scan:
         return term
 
     def _summarise_list(self, first: Value, start: SymCollection, after: Value, name: str) -> Value:
-        """Return the value of a list after all iterations, which may remove items or append some, but not both."""
+        """Return the value of a list after all iterations, which may remove items or append some, but not both.
+
+        `first` is the list before the loop. One iteration turns the unknown list `start` into `after`.
+        """
         (old_items,), entry = start.branches, self.entry
         keep_test, added = loop_variables.diff_sequence(start, after)
         if not added and not any(sym.branches(first)):
             return first
         if not is_valid(smt.eq(keep_test, old_items.test)):  # an iteration removes items
             _require(not added and old_items.item is not loop_variables.OPAQUE_ITEM)
+            # Whether an item is kept may not depend on which other items are still in the list.
             _require(set(smt.find_applications(keep_test, old_items.test.symbols)) == {old_items.test})
             remaining = tuple(self._filter_branch(b, keep_test, old_items, name) for b in sym.branches(first))
             return SymCollection(first.kind, remaining, ordered=sym.is_ordered(first))
@@ -286,24 +345,27 @@ class _Scan:
             test = smt.or_(*(b.test for b in added))
             test = smt.TRUE if is_valid(test) else test
             added = [Branch((), test, sym.merge_cases([(b.test, b.item) for b in added]), entry.ahead)]
-        appended = []
+        appended = []  # what one iteration adds, for each entry of the queue
         for b in added:
             test, item = smt.and_(entry.test, self._in_iteration(b.test)), sym.map_terms(b.item, self._in_iteration)
             appended.append(Branch(entry.bound + b.bound, test, item, b.ahead if in_order else None))
         return SymCollection(first.kind, (*sym.branches(first), *appended), ordered=in_order and sym.is_ordered(first))
 
     def _filter_branch(self, branch: Branch, kept: Term, unknown: Branch, name: str) -> Branch:
-        """Return the items of a branch that no iteration removes.
+        """Return the items of a branch of a list that no iteration removes.
 
-        `kept` says that one iteration keeps the `unknown` item of the list. The branch's item is put in its place.
+        The body was executed on a list of `unknown` items, and `kept` says that one iteration keeps such an item. An
+        item of `branch` stays if `kept`, with that item in place of the unknown one, holds in every iteration.
         """
         entry, is_in_list = self.entry, unknown.test.data
         with self.interpreter.assuming(branch.test):
             shape, position = shapes.infer_shape(unknown.item), is_in_list.axes
-            item = list(shapes.to_cells(shape, branch.item, f"{name}.item", self.interpreter.require, position))
-        kept = self._in_iteration(smt.expand(kept, {is_in_list: smt.TRUE} | {c.symbol: c.value for c in item}))
+            cells = list(shapes.to_cells(shape, branch.item, f"{name}.item", self.interpreter.require, position))
+        kept = self._in_iteration(smt.expand(kept, {is_in_list: smt.TRUE} | {c.symbol: c.value for c in cells}))
         stays = smt.forall(entry.bound, smt.implies(entry.test, kept))
-        if branch.ahead and branch.ahead == entry.ahead:  # usually only the current entry is removed
+        # If the list is a copy of the queue, an iteration usually removes only its own entry. Then the formula needs
+        # no quantifier; the simpler one is taken if Z3 shows that it is equivalent.
+        if branch.ahead and branch.ahead == entry.ahead:
             simpler = smt.substitute(smt.implies(entry.test, kept), dict(zip(entry.bound, branch.bound, strict=True)))
             simpler = smt.expand(simpler, {symbol: symbol(*symbol.axes) for symbol in simpler.symbols})  # simplifies it
             stays = simpler if is_valid(smt.implies(branch.test, smt.eq(stays, simpler))) else stays

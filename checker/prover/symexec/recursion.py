@@ -5,19 +5,35 @@
         last, signals = acknowledge(n + 1, limit)
         return last, (Signal(..., n), *signals)
 
-One *iteration* is the work of a call without its inner call: here, emit one signal and increase n. If the calling
-method stores `last` unchanged, its step equals the step without the call, followed by some iterations on that field of
-the state. If it instead took n unchanged from the state, the iterations come before the step. Either way a proof about
-any number of iterations covers the method, provided that the recursion terminates.
+    def receive(self, state, packet):
+        ...
+        last, signals = acknowledge(state.acknowledged, limit)
+        return Step(State(last, limit), signals, ...)
+
+The depth of the recursion is unbounded, so no single formula describes `receive`. It is therefore cut into two steps:
+
+- `receive` as if the call had returned `state.acknowledged, ()` at once;
+- one *iteration*, the work of a call without its inner call: if `state.acknowledged != state.limit`, emit one signal
+  and increase `state.acknowledged`.
+
+The real step equals the first, followed by some iterations. So a proof that allows an iteration at any time covers the
+method, provided that the recursion terminates. This needs a field of the state for each argument that changes (n). Here
+it is the field in which the method stores the result. If the method changes the result before it stores it, but took
+the argument straight from a field, then that field serves, and the iterations come before the step.
 
 The translation has three stages:
-1. `RecursionInterpreter` meets a function that calls itself, and infers a `Recursion`: which arguments change, what the
-   parts of the result are, and what one iteration does.
-2. The calling method goes on with unknown results. In place of the call's signals, its step gets a placeholder.
-3. `split` finds the placeholder (`CallSite`), takes the call out of the step, and adds a handler for the iterations.
 
-A `Branch` is a comprehension `item for bound if test`. A shape is the inferred type of a value, which is encoded as one
-SMT function for each of its parts (see `shapes`). ME takes the step.
+1. `RecursionInterpreter.call` meets a function that calls itself, and infers a `Recursion`: which arguments change,
+   what the fields of the result are (`ResultForm`), and what one `Iteration` does.
+2. The calling method goes on with unknown results. In place of the call's signals, its step gets a *placeholder*, an
+   item that records the call and its arguments.
+3. `RecursionInterpreter.split` finds the placeholder (`CallSite`), takes the call out of the step, and adds a handler
+   for the iterations.
+
+A `Handler` is a translated method, and a `Move` one of its steps (see `protocol`); the process ME takes it. A `Branch`
+is a comprehension `item for bound if test`. A *shape* is the inferred type of a value. The value is encoded by SMT
+functions (`Symbol`), one for each number, vector or set in it (see `shapes`). A `dict[Symbol, Term]` gives such
+functions a definition, which `smt.expand` puts into a formula.
 """
 
 from __future__ import annotations
@@ -81,6 +97,9 @@ class Recursion:
     """One outermost call of a recursive function, and what has been inferred about it.
 
     A generator yields several results. They are numbered by a term `alternative`, which is 0 for a plain function.
+
+    Two families of unknown SMT functions belong to the call. Those with the role ARGUMENT stand for the changing
+    arguments at any depth of the recursion, and those with the role RESULT for their values when it ends.
     """
 
     function: FunctionType
@@ -89,6 +108,7 @@ class Recursion:
     carried: dict[int, shapes.Shape] = field(default_factory=dict)
     """The shape of each argument that an inner call changes, by position."""
     form: ResultForm | None = None
+    """None until `infer_form` has seen the base cases."""
     is_generator: bool = False
     iterations: list[Iteration] = field(default_factory=list)
 
@@ -102,7 +122,7 @@ class Recursion:
         return shapes.Fields(tuple, tuple(self.carried.values()))
 
     def record_inner_call(self, args: list[Value]) -> None:
-        """Widen `carried` by the arguments of an inner call."""
+        """Note in `carried` which arguments an inner call changes, and widen their shapes to cover the new values."""
         for i, (outer, inner) in enumerate(zip(self.args, args, strict=True)):
             if i in self.carried or outer != inner:
                 known = self.carried.get(i) or shapes.infer_shape(outer, PROCESS_CONSTANTS)
@@ -121,11 +141,11 @@ class Recursion:
         return SymTuple(tuple, shapes.arbitrary_value(self.shape, self.path(RESULT), (alternative,)).items)
 
     def define_arguments(self, values: Value) -> dict[Symbol, Term]:
-        """Define the functions of the changing arguments by these values."""
+        """Return the definitions under which the ARGUMENT functions equal `values`, the changing arguments."""
         return {x.symbol: x.value for x in shapes.to_cells(self.shape, values, self.path(ARGUMENT), _require_valid)}
 
     def define_results(self, values: Value) -> dict[Symbol, Term]:
-        """Define the functions of the changed arguments, in every result, by these values."""
+        """Return the definitions under which the RESULT functions equal `values`, in every alternative."""
         any_alternative = smt.variable("axis0", INT)
         cells = shapes.to_cells(self.shape, values, self.path(RESULT), _require_valid, (any_alternative,))
         return {x.symbol: x.value for x in cells}
@@ -133,7 +153,8 @@ class Recursion:
     def arbitrary_results(self, args: list[Value]) -> Branch:
         """Return unknown results for a call. Its signals are placeholders, by which `CallSite` finds the call again."""
         assert self.form is not None
-        alternative, position = smt.fresh(INT) if self.is_generator else smt.ZERO, smt.fresh(INT)
+        alternative = smt.fresh(INT) if self.is_generator else smt.ZERO
+        position = smt.fresh(INT)
         # A placeholder is a symbolic tuple, so that a substitution in the step also reaches the call's arguments.
         placeholder = SymTuple(object, (self, alternative, *(args[i] for i in self.carried)))
         signals = Branch((position,), self.has_signal(alternative, position), placeholder)
@@ -144,6 +165,7 @@ class Recursion:
 
 
 def _require_valid(condition: Term, text: str) -> None:
+    """Raise Unsupported unless a side condition holds in every state; it cannot be left to the proof here."""
     if not is_valid(condition):
         what = f"around a recursive call it is not evident that {text}"
         raise Unsupported(what, "pass numbers, vectors and matrices")
@@ -155,6 +177,7 @@ def result_symbols(*values: Value) -> set[Symbol]:
 
 
 def _is_placeholder(branch: Branch) -> bool:
+    """Return whether the branch stands for the signals of a call (see `Recursion.arbitrary_results`)."""
     return sym.is_a(branch.item, object)
 
 
@@ -181,14 +204,17 @@ class CallSite:
         call, *other_calls = filter(_is_placeholder, branches)
         if other_calls or len(call.bound) != 1:
             raise error
-        (position,), (recursion, self.alternative, *args) = call.bound, call.item.items
+        (position,) = call.bound
+        recursion, self.alternative, *args = call.item.items  # as `Recursion.arbitrary_results` has packed them
         self.recursion: Recursion = recursion
         self.args = sym.tuple_of(*args)
+        # The test of the placeholder is "the call is made, and it has a signal at this position".
         is_signal = self.recursion.has_signal(self.alternative, position)
         self.called = _without_conjunct(call.test, is_signal)
         self.guard = _without_conjunct(guard, self.recursion.has_result(self.alternative))
         self.bound = tuple(x for x in bound if x is not self.alternative)
         self.packets = SymCollection(tuple, tuple(branch for branch in branches if branch is not call))
+        # Any other condition on the position would mean that the method filters the signals.
         transmits_all = is_signal in smt.conjuncts(call.test) and position not in self.called.free
         if not transmits_all or result_symbols(self.called, self.guard, self.args):
             raise error
@@ -252,13 +278,20 @@ def _guess_form(result: SymTuple, arguments: dict[int, Value]) -> ResultForm | N
 
 
 def extract_iteration(recursion: Recursion, result: Branch) -> Iteration:
-    """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call."""
-    form, shape, (bound, test, item, _) = recursion.form, recursion.shape, result
+    """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call.
+
+    `result` is one result of the function, computed with unknown results for the inner call. In the example of the
+    module it is "(n, ()) if n == limit, else (RESULT, (Signal(..., n), placeholder))". Taking the inner call out leaves
+    the arguments with which the recursion goes on, n + 1, and the one signal.
+    """
+    form, shape = recursion.form, recursion.shape
+    bound, test, item, _ = result
     assert form is not None
     what = "this recursive function changes the result of its inner call, or its results differ in form"
     error = Unsupported(what, FORM_ADVICE)
     if not isinstance(item, SymTuple) or item.kind is not form.kind or len(item.items) != len(form.arguments):
         raise error
+    # The fields of the result, by the position of their argument; the signals have the key None.
     by_argument = dict(zip(form.arguments, item.items, strict=True))
     values, signals = sym.tuple_of(*(by_argument[i] for i in recursion.carried)), by_argument[None]
     if not sym.is_a(signals, form.signals_kind):
@@ -277,9 +310,11 @@ def extract_iteration(recursion: Recursion, result: Branch) -> Iteration:
 
 
 def find_result_fields(site: CallSite, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
-    """Map each function of the arguments to the state function that stores its result; None if it has other uses.
+    """Find the fields of the state in which the move stores the results of the call, for iterations after the step.
 
-    `after` defines the functions of the state after the move.
+    Returns the function of the state for each ARGUMENT function. Returns None unless each result is stored unchanged,
+    in exactly one field of its own, and is used nowhere else. `after` defines the functions of the state after the
+    move.
     """
     fields: dict[Symbol, Symbol] = {}
     for argument, result in zip(site.recursion.define_arguments(site.args), site.unchanged, strict=True):
@@ -287,6 +322,7 @@ def find_result_fields(site: CallSite, move: Move, after: dict[Symbol, Term]) ->
         if len(readers) != 1:
             return None
         (stored,) = readers
+        # The field must have the type of the argument, and hold no other one.
         if stored.takes != argument.takes or stored.sort != argument.sort or stored in fields.values():
             return None
         expected = smt.ite(site.called, result(site.alternative, *argument.axes), site.without_call(after[stored]))
@@ -297,9 +333,11 @@ def find_result_fields(site: CallSite, move: Move, after: dict[Symbol, Term]) ->
 
 
 def find_argument_fields(site: CallSite, move: Move, heads: list[Term], state: set[Symbol]) -> dict[Symbol, Symbol]:
-    """Map each function of the arguments to the function of the `state` that it equals. Raises Unsupported.
+    """Find the fields of the state from which the call takes its arguments, for iterations before the step.
 
-    Neither the move nor its choices of queue `heads` may read these fields: the iterations before it change them.
+    Returns the function of the `state` for each ARGUMENT function. Raises Unsupported unless the call is always made,
+    and each changing argument is a field of its own. Apart from the call, neither the move nor the formulas that choose
+    the first entries of its queues (`heads`) may read these fields: the iterations before it change them.
     """
     given = site.recursion.define_arguments(site.args)
     fields = {
@@ -321,7 +359,11 @@ class _RecursionDetected(Exception):
 
 
 class RecursionInterpreter(MethodInterpreter):
-    """The interpreter for a method that may call recursive functions."""
+    """The interpreter for a method that may call recursive functions.
+
+    It has two uses. One instance executes the method. For each recursive call that it meets, `_analyse` creates further
+    instances, which execute the function alone and have `_current_recursion` set.
+    """
 
     def __init__(self, load: str, location: tuple[str, int]) -> None:
         super().__init__(load, location)
@@ -348,6 +390,7 @@ class RecursionInterpreter(MethodInterpreter):
                 raise Unsupported("recursive calls are nested, or have keywords", FORM_ADVICE) from None
         finally:
             self._active.pop()
+        # The function does call itself. Analyse it, and go on with an unknown result.
         if self.heap.written_since(first_write, first_site) or find_sites(*args):
             raise Unsupported("a recursive function gets or changes a mutable object", "pass tuples, or use a loop")
         del self.obligations[first_obligation:]  # the attempt must leave no trace
@@ -381,7 +424,8 @@ class RecursionInterpreter(MethodInterpreter):
 
     def _hoist_iterable(self, loop: ast.For) -> ast.For:
         """Evaluate `for x in f(M)` before the loop if the body assigns to M: the call has got its value already."""
-        scope, call, assigned = self.scope, loop.iter, set(scopes.assigned_names([loop]))
+        scope, call = self.scope, loop.iter
+        assigned = set(scopes.assigned_names([loop]))
         # That is safe only if the function cannot see the assignment: by a closure, or through a mutable object.
         simple = (ast.Name, ast.Constant)
         if not isinstance(call, ast.Call) or call.keywords or not all(type(x) in simple for x in call.args):
@@ -392,6 +436,7 @@ class RecursionInterpreter(MethodInterpreter):
         owner = call.func.value if isinstance(call.func, ast.Attribute) else call.func
         if not isinstance(owner, ast.Name) or any(scopes.mutable_depth(self.evaluate(x)) for x in (owner, *call.args)):
             return loop
+        # Keep the items in a hidden variable, and let a copy of the loop go through that.
         loop, name = copy(loop), f"<items {next(_serial)}>"
         scope.variables[name], scope.local_names = self.iterate(self.evaluate(call)), scope.local_names | {name}
         loop.iter = ast.copy_location(ast.Name(name, ast.Load()), call)
@@ -407,7 +452,14 @@ class RecursionInterpreter(MethodInterpreter):
         return recursion.arbitrary_results(args).item
 
     def _analyse(self, recursion: Recursion) -> RecursionInterpreter:
-        """Infer the form of the function's result and its iterations; return the interpreter with their obligations."""
+        """Infer the form of the function's result and its iterations; return the interpreter with their obligations.
+
+        Each round executes the function once, on arbitrary values of the arguments that are known to change:
+
+        1. Rounds repeat until the inner calls show no further changing argument, and no wider shape.
+        2. That round has returned the base cases only, which give the form of the result.
+        3. In the last round inner calls return unknown results of that form, which gives the iterations.
+        """
         for _ in range(MAX_ROUNDS):
             known_shapes = dict(recursion.carried)
             arbitrary = shapes.arbitrary_value(recursion.shape, recursion.path(ARGUMENT))
@@ -434,7 +486,10 @@ class RecursionInterpreter(MethodInterpreter):
         return list(sym.branches(self.iterate(result) if recursion.is_generator else sym.tuple_of(result)))
 
     def split(self, handler: Handler, protocol: SymbolicProtocol) -> list[tuple[Handler, MethodInterpreter]]:
-        """Return the handler without the recursive calls, and a handler with the iterations of each call."""
+        """Return the handler without the recursive calls, and a handler with the iterations of each call.
+
+        Each comes with the interpreter that has its obligations. Raises Unsupported if an unknown result is left.
+        """
         parts: list[tuple[Handler, MethodInterpreter]] = [(handler, self)]
         if not self._inner:
             return parts
@@ -457,6 +512,7 @@ class RecursionInterpreter(MethodInterpreter):
     ) -> tuple[Handler, MethodInterpreter]:
         """Build the handler with one move per iteration, with the function's arguments replaced by state fields."""
         recursion, inner = site.recursion, self._inner[site.recursion]
+        # The state after the move. Side conditions are dropped here; `translate_protocol` collects them later.
         after = {x.symbol: x.value for x in shapes.to_cells(shape, move.state, STATE, lambda *_: None)}
         if (fields := find_result_fields(site, move, after)) is not None:
             # The function has read the state before the move, so later iterations may read only what that keeps.
@@ -464,6 +520,7 @@ class RecursionInterpreter(MethodInterpreter):
         else:
             fields = find_argument_fields(site, move, _head_constraints(self), set(after))
             name, readable = RECURSION_BEFORE, after.keys() - fields.values()
+        # The variables of the calling step that occur in the arguments, such as the sender of its packet.
         of_caller = {x for term in sym.terms_of(sym.tuple_of(*recursion.args)) for x in term.free} - {ME}
         in_state = partial(_restate_in_state, fields=fields, readable=readable, of_caller=of_caller)
 
@@ -473,6 +530,7 @@ class RecursionInterpreter(MethodInterpreter):
             changes = {fields[symbol]: value for symbol, value in recursion.define_arguments(arguments).items()}
             state = sym.map_terms(shapes.arbitrary_value(shape, STATE), partial(smt.expand, definitions=changes))
             handler.moves.append(Move(iteration.bound, in_state(iteration.test), state, signals))
+        # The obligations of the function, and its choices of queue heads, must speak of the state too.
         run = MethodInterpreter(self.load, inner.location)
         run.obligations = [one._replace(formula=in_state(one.formula)) for one in inner.obligations]
         assert inner.choices and run.choices
@@ -495,4 +553,5 @@ def _restate_in_state(term: Term, fields: dict[Symbol, Symbol], readable: set[Sy
 
 
 def _head_constraints(run: MethodInterpreter) -> list[Term]:
+    """Return the formulas that define the first entries which the code has taken from queues (see `HeadChoices`)."""
     return [one.formula for one in run.choices.made.values()] if run.choices else []

@@ -1,5 +1,15 @@
-"""Rewrites `while` loops over a buffer (a process's undelivered packets) to the normal form that `buffer_loops` needs:
-the test is inside the loop, the exit is a `break`, and the `return` follows the loop."""
+"""Rewrites `while` loops over a buffer (a process's undelivered packets) to the normal form that `buffer_loops` needs.
+
+That module makes each iteration a step, so an iteration must leave the buffer as the state would store it. Three
+rewritings of the syntax tree bring common ways to write such a loop into that form:
+
+- An assignment that stands both before the loop and at the end of its body moves to the start of the body.
+- A `return` in `while True` becomes `break`, and the `return` follows the loop (`_hoist_return`).
+- An inner `for` removes each entry when it handles it, and not by index or all at its end (`_remove_eagerly`).
+
+A loop that fits no pattern stays as it is. Some conditions for a rewriting to be exact depend on values, not on syntax.
+For these, statements are inserted that make the interpreter raise Unsupported if the condition fails.
+"""
 
 from __future__ import annotations
 
@@ -47,6 +57,7 @@ def _hoist_return(loop: ast.While) -> list[ast.stmt]:
     exits: list[ast.stmt] = []
 
     def visit(block: list[ast.stmt]) -> None:
+        """Replace the exits of the `while` loop by `break`. The body of an inner `for` is left alone."""
         for i, node in enumerate(block):
             if isinstance(node, ast.Return | ast.Break):
                 exits.append(node)
@@ -77,6 +88,7 @@ def _remove_eagerly(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
 
 
 def _parse_statement(text: str, near: ast.stmt) -> Any:
+    """Parse one statement, and give it the source line of `near` for error messages."""
     found = ast.parse(text).body[0]
     for node in ast.walk(found):
         ast.copy_location(node, near)
@@ -91,11 +103,16 @@ def _call_check(function: Any, near: ast.stmt, *arguments: str) -> ast.stmt:
 
 
 def _count_uses(name: str, scope: Scope) -> int:
+    """Return how often the name occurs in the current function."""
     return scopes.mentioned_names(scopes.find_definition(scope.function)).count(name)
 
 
 def _rewrite_delete_by_index(loop: ast.For, scope: Scope) -> ast.For | None:
-    """Rewrite `for i, p in enumerate(buffer): if ...: del buffer[i]; break` to use `buffer.remove(p)`."""
+    """Rewrite `for i, p in enumerate(buffer): if ...: del buffer[i]; break` to use `buffer.remove(p)`.
+
+    The index may occur only in these two places. Its name is then free, and holds a copy of the buffer, by which the
+    inserted check sees that the buffer has not changed before the removal. Returns None if the loop does not fit.
+    """
     match loop:
         case ast.For(
             ast.Tuple([ast.Name(i), ast.Name(p) as target]),
@@ -116,7 +133,16 @@ def _rewrite_delete_by_index(loop: ast.For, scope: Scope) -> ast.For | None:
 
 
 def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For | None:
-    """Rewrite `rest = []; for p in buffer: if ...: ... else: rest.append(p)` followed by `buffer = rest`."""
+    """Rewrite `rest = []; for p in buffer: if ...: ... else: rest.append(p)` followed by `buffer = rest`.
+
+    `before` and `after` are the texts of the statements around the loop. The three become one loop, in essence:
+
+        for p in buffer[:]:
+            if ...: buffer = buffer[:]; buffer.remove(p); ...
+
+    The buffer now shrinks earlier than in Python, so the body must not read it. For a variable the syntax shows that. A
+    field such as `state.buffer` is hidden while the body runs. Returns None if the loop does not fit.
+    """
     rest, buffer = before.removesuffix(" = []"), ast.unparse(loop.iter)
     match loop.iter:
         case ast.Attribute(ast.Name(root), field) | ast.Subscript(ast.Name(root), ast.Constant(str(field))):
@@ -128,21 +154,28 @@ def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> 
             return None
     match loop:
         case ast.For(ast.Name(p), _, [ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
+            # `before` must be `rest = []`, and `rest` may occur only there, in the `append` and in `after`.
             is_safe = is_safe and rest != before and _count_uses(rest, scope) == 3
             is_safe = is_safe and p not in scopes.assigned_names([test])
             for taken, kept in ((yes, no), (no, yes)) if is_safe else ():
                 if list(map(ast.unparse, kept)) == [f"{rest}.append({p})"]:
                     removal = (_parse_statement(x, loop) for x in (f"{buffer} = {buffer}[:]", f"{buffer}.remove({p})"))
-                    taken[:], loop.body = [*show, *removal, *hide, *taken], [*hide, *loop.body, *show]
-                    kept[0], loop.iter = _parse_statement("pass", loop), _parse_statement(f"{buffer}[:]", loop).value
+                    taken[:] = [*show, *removal, *hide, *taken]
+                    loop.body = [*hide, *loop.body, *show]
+                    kept[0] = _parse_statement("pass", loop)
+                    loop.iter = _parse_statement(f"{buffer}[:]", loop).value
                     return loop
     return None
 
 
 def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast.stmt]:
-    """Rewrite `for p in ready: ...` followed by `buffer -= set(ready)`."""
+    """Rewrite `for p in ready: ...` followed by `buffer -= set(ready)`.
+
+    Each iteration then begins with `buffer -= set([p])`. Returns no statements if the loop does not fit.
+    """
     match loop:
         case ast.For(ast.Name(p), ast.Name(ready), _, []):
+            # Matches `buffer -= set(ready)` and `buffer = buffer - set(ready)`, also with `frozenset`.
             pattern = rf"(?P<removal>(?P<buffer>\w+) (?:-=|= (?P=buffer) -) (?P<kind>set|frozenset))\({ready}\)"
             if not (found := re.fullmatch(pattern, after)):
                 return []
