@@ -62,6 +62,7 @@ def cut_of_copy(processes: int, packet: Packet, past: Past) -> Cut:
 
 def is_causally_ordered(cut: Cut) -> bool:
     """Return whether the deliveries of a past can be made in causal order."""
+    # If d has delivered a message, it must have delivered each one to d in the past of that message.
     earlier = ((before, d) for message, d in cut.delivered for before in cut.sent[message].known)
     return all((before, d) in cut.delivered for before, d in earlier if d in cut.sent[before].dests)
 
@@ -91,6 +92,7 @@ def _permute_cut(cut: Cut, permutation: Permutation) -> PastKey:
     for message, sending in cut.sends:
         sender, _ = message
         copies = permute((message, d) for d in sending.dests)
+        # Each earlier message is paired with the sender only to have the form of a fact, which `permute` takes.
         known = permute((earlier, sender) for earlier in sending.known)
         sent.append((copies, known, permute(sending.delivered)))
     own_copy = permute([cut.copy] if cut.copy else [])
@@ -464,6 +466,7 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
         result.lengths[len(dropped.continuation)] += holders
         if dropped.indistinguishable:
             result.indistinguishable[first.kind] += holders
+    # The set was found for the first holder. The canonical numbering of the processes carries it to the others.
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
     for holder, permutation in group:
         expected = frozenset(fact for fact in holder.cut.candidate_facts if permute_fact(fact, permutation) in smallest)

@@ -3,6 +3,11 @@
 A direct model has no buffers, relays or control messages. A copy is a message to one destination, with its control
 information. A shape is the inferred type of a stored value, a cell defines one SMT function of it, and a `Branch` is a
 comprehension `item for bound if test`. Under semantic order each event names the earlier event that it depends on.
+
+`translate_direct` executes each method on an arbitrary state. For `clock[me - 1] += 1` in `send`, the result is the
+cell "state.clock(p) + 1 if p == me, else state.clock(p)". An arbitrary state needs a shape, and the shape depends on
+what the methods store. So all methods are executed again, and the shapes *widened* to cover their results, until
+nothing changes. The same rounds find the `Sharing`: the places at which a stored object may have two names (`heap`).
 """
 
 from __future__ import annotations
@@ -139,6 +144,7 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
         raise Unsupported("the state grows deeper with each step", shapes.STORABLE_ADVICE).at(action.location)
     if errors:
         raise errors[0]
+    # The shapes are final, so the stored values can be encoded as functions.
     for action, interpreter in actions:
         with locate_errors(action.location), interpreter.assuming(action.guard):
             action.cells = list(shapes.to_cells(state, action.state, STATE, interpreter.require))
@@ -249,7 +255,7 @@ def _extract_single_step(interpreter: Interpreter, result: Value, semantic: bool
         with interpreter.assuming(has_result):
             text = "there is at most one alternative for each value of depends_on"
             interpreter.require(smt.not_(sym.has_several(steps)), text)
-    elif any(
+    elif any(  # a branch may have several steps, or give one together with an earlier branch
         b.bound or not all(is_valid(smt.not_(smt.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)
     ):
         raise Unsupported("the method gives several alternatives", "make each a reading, and prove them one by one")
@@ -279,6 +285,7 @@ def _extract_control(interpreter: Interpreter, packets: Value, message: SymTuple
         dests = sym.field_of(message, "dests")
         is_copy = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(dests, to), sym.equal(copy, message))
         interpreter.require(smt.implies(test, is_copy), text)
+        # Find the values of the loop variables that give the copy to TO. Exactly one branch must have it.
         solution, is_for_to = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
         if len(solution) < len(bound):
             what = "the copies are not made by one loop over the destinations"

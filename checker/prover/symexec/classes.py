@@ -1,5 +1,10 @@
-"""The whitelist of classes and class members whose behaviour the symbolic executor knows: plain Enums, and *records*
-(named tuples, dataclasses, and plain classes whose `__init__` sets their fields)."""
+"""Decides which classes of a model the symbolic executor can translate, and finds their fields.
+
+It accepts plain Enums, and *records*: named tuples, dataclasses, and plain classes whose `__init__` sets their fields.
+The executor treats a record as the tuple of its fields, and reads `state.clock` as one of them. A class can make that
+wrong in many ways: by `__getattr__`, a descriptor, a metaclass, or a changed constructor. So `is_record` has a list of
+the special methods that are translated, and raises Unsupported for a class with any other. A `kind` is a class.
+"""
 
 from __future__ import annotations
 
@@ -41,12 +46,15 @@ _OF_OBJECTS = {
 }
 """The special methods that a record may also define unless it is a tuple."""
 _OF_MUTABLE_OBJECTS = {"__init__", "__setitem__", "__eq__", "__hash__"}
+"""The further ones that it may define unless it is frozen."""
 _METADATA = {
     "__module__", "__qualname__", "__doc__", "__slots__", "__dict__", "__weakref__", "__annotations__", "__annotate__",
     "__annotate_func__", "__annotations_cache__", "__orig_bases__", "__match_args__", "__firstlineno__",
     "__static_attributes__", "__dataclass_fields__", "__dataclass_params__", "__slotnames__", "__classdictcell__",
 }  # fmt: skip
+"""Entries that Python puts into a class, and that do not count as special methods."""
 _TUPLE = collections.namedtuple("_TUPLE", "field")
+"""A sample that shows the type of a genuine field of a named tuple."""
 _PLAIN = "use a plain class or dataclass, and methods with ordinary names"
 
 
@@ -55,11 +63,14 @@ def is_generated(kind: type, name: str) -> bool:
     owner = next(base for base in kind.__mro__ if name in vars(base))
     member = vars(owner)[name]
     function = member.__func__ if type(member) in (staticmethod, classmethod) else member
+    # No flag marks such a method, so it is recognised by its names and globals. One that was copied from another class
+    # has that class in its qualified name.
     if not isinstance(function, FunctionType) or function.__qualname__.split(".")[-2:-1] not in ([], [owner.__name__]):
         return False
     code = (inspect.unwrap(function) if name == "__repr__" else function).__code__
-    if name == "__new__":
+    if name == "__new__":  # `namedtuple` compiles it from a string
         return function.__globals__.get("_tuple_new") is tuple.__new__ and code.co_filename == "<string>"
+    # Other methods are defined in one of these two modules, or compiled by `dataclass` in `__create_fn__`.
     if any(function.__globals__ is vars(module) for module in (collections, dataclasses)):
         return code.co_name.endswith(name) or code.co_name.endswith(name.strip("_"))
     return code.co_qualname == f"__create_fn__.<locals>.{name}"
@@ -100,6 +111,7 @@ def _assigned_attributes(kind: type, method: FunctionType, seen: set[str]) -> li
     """Return the attributes of `self` that a method assigns, also through the other methods that it names."""
     names = []
     for node in ast.walk(find_definition(method)):
+        # The first variable of the code is the method's `self`, whatever it is called.
         if isinstance(node, ast.Attribute) and (ast.unparse(node.value),) == method.__code__.co_varnames[:1]:
             if isinstance(node.ctx, ast.Store):
                 names.append(node.attr)
@@ -156,7 +168,7 @@ def is_record(kind: Any) -> bool:
             is_special = _is_special(name) or (name in ("_replace", "_make") and not allowed)
             if is_special and not is_allowed and not is_generated(base, name):
                 raise Unsupported(f"{kind.__name__} defines {name}", _PLAIN)
-    for name in field_names(kind) if allowed else ():
+    for name in field_names(kind) if allowed else ():  # those of a named tuple have been checked above
         member = inspect.getattr_static(kind, name, None)
         if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == name):
             raise Unsupported(f"the field {name} of {kind.__name__} is a descriptor", _PLAIN)
@@ -166,6 +178,7 @@ def is_record(kind: Any) -> bool:
 
 
 def _check_dataclass(kind: Any) -> None:
+    """Raise Unsupported unless the generated constructor and comparisons work field by field, as by default."""
     options, fields = vars(kind).get("__dataclass_params__"), dataclasses.fields(kind)
     plain = options and (options.eq or not options.frozen) and options.init and not issubclass(kind, tuple)
     given = {f.name for f in fields if f.init}
@@ -183,6 +196,7 @@ def _check_dataclass(kind: Any) -> None:
 
 
 def _check_named_tuple(kind: Any) -> None:
+    """Raise Unsupported unless the constructor takes exactly the fields, and each field reads its own position."""
     if tuple(inspect.signature(kind).parameters) != kind._fields:
         raise Unsupported(f"{kind.__name__} is no plain named tuple", _PLAIN)
     for index, name in enumerate(kind._fields):

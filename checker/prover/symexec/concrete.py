@@ -3,6 +3,10 @@
 A shape (see `shapes`) is the inferred type of a stored value: `Scalar`, `Fields` (a tuple or record), `Vector` (one
 item per process) or `Entries` (a set, dict or queue, whose entries are identified by their numbers, the *key*). A path
 such as `state.clock` names the function of one part. `Words` lists the possible values of a varying string.
+
+`tabulate` goes from Python to tables: the vector (4, 0, 7) at `state.clock` becomes {(1,): 4, (2,): 0, (3,): 7}, and
+the set {(2, 5)} becomes the predicate {(2, 5): True}. `ValueReader` goes back, from the formulas that define these
+functions after a step. With both, the prover tests on concrete states that the formulas compute what Python does.
 """
 
 from __future__ import annotations
@@ -101,6 +105,7 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
         for (name, part), item in zip(shape.with_paths(path), () if value is None else (True, value), strict=False):
             tabulate(part, item, name, tables, at)
     elif isinstance(shape, Fields):
+        # A varying string is stored as one test for each word but the last, and n + 1 items as a pair (first, rest).
         value = tuple(value == word for word in shape.kind[:-1]) if isinstance(shape.kind, Words) else value
         value = (value[0], value[1:]) if shape.kind is Padded else value
         for (name, part), item in zip(shape.with_paths(path), field_values(value), strict=True):
@@ -140,10 +145,11 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
         parts = field_values(value)
         return len(parts) == len(shape.parts) and all(map(has_shape, shape.parts, parts, [processes] * len(parts)))
     has_length = isinstance(shape, Entries) or len(value) == processes
-    return (has_length) and all(has_shape(shape.item, x, processes) for x in value)
+    return has_length and all(has_shape(shape.item, x, processes) for x in value)
 
 
 def _real_class(shape: Fields | Vector | Entries) -> Any:
+    """Return the Python class of the values of this shape."""
     return sequence_class(shape) or (vars(shape.kind)["real"] if issubclass(shape.kind, KeyedRecord) else shape.kind)
 
 
@@ -167,7 +173,7 @@ def _part(value: Any, indexes: tuple[int, ...]) -> Any:
 
 
 class ValueReader:
-    """Rebuilds a value, as `to_immutable` gives it, by evaluating function definitions `count` times."""
+    """Rebuilds a value, as `to_immutable` gives it, from definitions of functions. `count` counts evaluations."""
 
     def __init__(self, definitions: Definitions, interpretation: Interpretation) -> None:
         self.interpretation, self.count = interpretation, 0

@@ -4,6 +4,15 @@ The receiver stores a value for each sender, and updates it from each copy. If c
 depends only on what the sender has transmitted, so the sender can compute it too. `DecodingModel` adds that computation
 to the model: each copy also carries the full value, so an invariant can describe single copies. A copy is a message to
 one destination. A shape is the inferred type of a value, and a cell is one SMT function of it.
+
+For example, a copy may carry only the changed entries of a vector clock, and `receive` compute:
+
+    clock = merge(state.last_from[sender], packet.control)  # which it stores as the new last_from[sender]
+
+1. `_find_decoders` finds that expression, the `Decoder`, among those that `receive` evaluates.
+2. `DecodingModel` lets the sender evaluate it too, and attach the result to the copy as *ghost data*: data for the
+   proof, on which no step of the model depends.
+3. `_DecodingInterpreter` translates the wrapped model, and reads that result where `receive` has the expression.
 """
 
 from __future__ import annotations
@@ -52,15 +61,19 @@ class Decoder:
         """Compute the new value from a symbolic old value and a symbolic copy."""
         sender, to, message, control = packet.items
         names = {SENDER: smt.process_of(sender), ME: smt.process_of(to), NUMBER: sym.field_of(message, "number")}
+        # `value` speaks of the field and of the control information. Define their functions by the given values.
         given = (self.shape, sym.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
         definitions = {
-            c.symbol: c.value for s, x, path in given for c in shapes.to_cells(s, x, path, _ignore_obligation)
+            cell.symbol: cell.value
+            for shape, value, path in given
+            for cell in shapes.to_cells(shape, value, path, _ignore_obligation)
         }
         return sym.map_terms(sym.substitute(self.value, names), lambda term: smt.expand(term, definitions))
 
 
 @lru_cache(maxsize=4)
 def _definitions(decoder: Decoder) -> smt.Definitions:
+    """Return the decoded value as definitions of functions whose names begin with "new"."""
     return {c.symbol: c.value for c in shapes.to_cells(decoder.shape.item, decoder.value, "new", _ignore_obligation)}
 
 
@@ -90,11 +103,13 @@ class ExtendedControl(NamedTuple):
 
 
 def _alternatives(steps: Any) -> Iterator[Step]:
+    """Yield the steps in the result of a method: None, one Step, or several."""
     if steps is not None:
         yield from _as_steps(steps)
 
 
 def _as_steps(steps: Any) -> Any:
+    """Wrap a single Step in a tuple. It is a function of its own so that `_DecodingInterpreter` can replace it."""
     return (steps,) if isinstance(steps, Step) else steps
 
 
@@ -168,7 +183,9 @@ class _DecodingInterpreter(MethodInterpreter):
         if function is DecodingModel.receive:
             model, state, packet = args
             *head, control = packet.items
-            before, (sent, rebuilt) = state.items[0].items[model.index].at(SENDER), control.items
+            inner_state, _ = state.items  # an ExtendedState
+            before = inner_state.items[model.index].at(SENDER)
+            sent, rebuilt = control.items  # an ExtendedControl
             decoded = model.decoder.decode_symbolically(before, sym.tuple_of(*head, sent))
             self._replaced = _Replacement(model.decoder.node, decoded, rebuilt)
         return super().call(function, args, keywords)
@@ -184,8 +201,10 @@ def add_decoded_values(
     model: Model, protocol: SymbolicProtocol, load: str, channel: str
 ) -> tuple[DecodingModel, SymbolicProtocol] | None:
     """Return the wrapped model with its formulas; None unless the model decodes copies that arrive in order."""
+    # Over FIFO channels, `receive` gets the copies in order only if it never leaves one waiting.
     in_order = channel == "fifo-delivery" or (channel == "fifo" and is_valid(protocol.handler("receive").enabled))
     sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
+    # `send` must transmit only copies of the new message, and the other methods only signals.
     sends_at_once = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
     values = sym.tuple_of(*(shapes.arbitrary_value(x, STATE) for x in (protocol.state, protocol.control)))
     if mutable_depth(values) or not (in_order and sends_at_once and any(_per_sender_fields(protocol))):
@@ -214,6 +233,7 @@ def _per_sender_fields(protocol: SymbolicProtocol) -> Iterator[tuple[int, str, V
 
 
 def _is_under(symbol: smt.Symbol, path: str) -> bool:
+    """Return whether the function encodes the value at this path, or a part of it."""
     return f"{symbol.name}.".startswith(f"{path}.")
 
 
@@ -222,6 +242,8 @@ def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
     computed: dict[ast.expr, sym.SymCollection] = {}
 
     class Recording(MethodInterpreter):
+        """Collects in `computed` the tuple or frozenset that each expression of `receive` evaluates to."""
+
         def evaluate(self, node: ast.expr) -> Value:
             found = super().evaluate(node)
             is_storable = isinstance(found, sym.SymCollection) and found.kind in (tuple, frozenset)
@@ -240,6 +262,7 @@ def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
         old, p = shapes.arbitrary_value(shape, path), smt.fresh(smt.PROCESS)
         for node, value in computed.items():
             if _is_decoded(value, path, shape):
+                # Each move must store the value as the sender's item, and keep those of the other processes p.
                 new = sym.merge(smt.eq(p, SENDER), value, old.at(p))
                 moves, from_self = protocol.handler("receive").moves, smt.eq(SENDER, ME)
                 stores = ((move.guard, sym.equal(move.state.items[index].at(p), new)) for move in moves)

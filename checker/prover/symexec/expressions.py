@@ -1,6 +1,13 @@
-"""Symbolic execution of Python expressions: names, attributes, operators, comprehensions and calls. A number or a
-Boolean is an SMT `Term`, a `SymTuple` has a known length, and a `SymCollection` an unknown one. `self.assuming` extends
-the path condition. An obligation is a side condition that the proof must establish."""
+"""Symbolic execution of Python expressions: names, attributes, operators, comprehensions and calls.
+
+`evaluate` takes a node of the syntax tree and returns a symbolic value. A number or a Boolean is an SMT `Term`, a
+`SymTuple` has a known length, and a `SymCollection` an unknown one. A *record* is an object with fixed fields.
+
+Where Python chooses, as in `d[k] if k in d else 0`, both sides are evaluated and merged. `self.assuming` adds the test
+to the path condition meanwhile. So the *obligation* of `d[k]`, the side condition "the dict has the key" that the proof
+must establish, arises only under `k in d`. `self.track` gives new mutable objects an identity, and `self.resolve` reads
+the current contents of older ones (see `heap`).
+"""
 
 from __future__ import annotations
 import __future__
@@ -85,6 +92,7 @@ class Expressions(Mutation):
             return found
 
     def _evaluate_reference(self, node: ast.expr) -> Value:
+        """Evaluate an expression; the result may be Unreadable. An iterator remembers the objects that it read."""
         first_read = len(self.heap.reads)
         require_eager(found := self._evaluate(node))
         found = self.resolve(self.track(found))
@@ -176,6 +184,7 @@ class Expressions(Mutation):
                 self._note_read(found := self.resolve(self._evaluate(node)))
                 return sym.to_bool(found)
             is_and = isinstance(node.op, ast.And)
+            # Python evaluates an operand only if the earlier ones have not decided the result.
             so_far = smt.constant(is_and)
             for part in node.values:
                 if so_far is not smt.constant(not is_and):
@@ -346,6 +355,7 @@ class Expressions(Mutation):
             return first
         with self.assuming(needs_rest):
             rest = self._short_circuit(op, parts[1:])
+        # `first` is the result only if it is true for `or`, or false for `and`, which simplifies it.
         if isinstance(first, Term) and first.sort == smt.BOOL:
             first = smt.constant(isinstance(op, ast.Or))
         elif isinstance(first, sym.Maybe) and isinstance(op, ast.Or):
@@ -359,6 +369,7 @@ class Expressions(Mutation):
         """Evaluate a comprehension in its own scope, as nested maps over its loops that are then flattened."""
 
         def passing(level: int, tests: Sequence[ast.expr]) -> Value:
+            """Return the items for one value of the variable of loop `level`: none unless it passes the `tests`."""
             if tests:
                 holds = self.evaluate_test(tests[0])
                 return self._conditional(holds, lambda: passing(level, tests[1:]), lambda: EMPTY_TUPLE)
@@ -368,6 +379,8 @@ class Expressions(Mutation):
             return sym.tuple_of(sym.substitute(element(), {}))
 
         def loop(level: int, iterable: Value) -> Value:
+            """Return the items that loop number `level` gives, with the loops inside it."""
+
             def iterate(item: Value) -> Value:
                 self.assign(loops[level].target, item)
                 return passing(level, loops[level].ifs)
@@ -434,6 +447,8 @@ class Expressions(Mutation):
             return self._bind_member(inspect.getattr_static(owner.kind, name), owner, owner.kind)
         is_model = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
         if is_model or type(owner) in (type, ModuleType):
+            # The classes Unsupported and SymTuple only serve as marks for a missing attribute. An attribute of the
+            # instance or module itself is a plain value; one of the class is bound as Python does.
             member = inspect.getattr_static(owner, name, Unsupported)
             if not isinstance(owner, type) and vars(owner).get(name, SymTuple) is member:
                 return to_symbolic(member)

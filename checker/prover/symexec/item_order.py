@@ -39,6 +39,7 @@ def begins_with_variables(found: Sequence[Branch]) -> bool:
     if len(found) != 1 or not (bound := found[0].bound):
         return False
     numbers = leading_numbers(found[0].item)[: len(bound)]
+    # Either function splits a number into a term and a constant offset, which does not affect the order.
     return tuple((smt.as_process(x) or smt.split_offset(x))[0] for x in numbers) == bound
 
 
@@ -54,7 +55,10 @@ def as_integer(variable: Term) -> Term:
 
 
 def last_item(branch: Branch) -> Value:
-    """Return the item of a branch at the greatest values of its variables; an arbitrary item if it is empty."""
+    """Return the item of a branch at the greatest values of its variables; an arbitrary item if it is empty.
+
+    The variables are fixed from left to right, each to its greatest value for which the later ones can pass the test.
+    """
     solution, test = smt.solve(branch.bound, branch.test)
     item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     for i, x in enumerate(unsolved):
@@ -73,6 +77,7 @@ def flatten_branch(outer: Branch) -> list[Branch]:
 def flatten(collections: Value) -> Value:
     """Flatten a collection of collections, and preserve the order where it is known."""
     outer = list(sym.branches(collections))
+    # Rows of known length: the result has a known length too, or keeps one item for each process.
     if all(isinstance(b.item, SymTuple) for b in outer):
         if isinstance(collections, SymTuple):
             return sym.tuple_of(*(item for b in outer for item in b.item.items))
@@ -80,10 +85,12 @@ def flatten(collections: Value) -> Value:
             return SymCollection(tuple, tuple(flatten_branch(outer[0])), vector=True)
         if collections.padded and all(len(b.item.items) == 1 for b in outer):
             return SymCollection(tuple, tuple(b for one in outer for b in flatten_branch(one)), padded=True)
+    # A queue stays one if each entry gives at most one item, as when a comprehension filters it.
     inner = [list(sym.branches(one.item)) for one in outer]
     if sym.is_ordered(collections) and all([b.bound for b in found] in ([], [()]) for found in inner):
         flat = tuple(b._replace(ahead=one.ahead) for one in outer for b in flatten_branch(one))
         return SymCollection(tuple, flat, ordered=True)
+    # Otherwise an order is known only for one nested loop, if both levels ascend with their variables.
     found = tuple(b for one in outer for b in flatten_branch(one))
     is_single = len(found) == len(outer) == 1
     keeps_order = is_single and is_ordered_by_variables(collections) and is_ordered_by_variables(outer[0].item)
@@ -115,9 +122,12 @@ class HeadChoices:
         bound, test, _, ahead = branch
         if not bound:
             return ()
+        # A condition that mentions no variable of the branch does not affect which item is first.
         test = smt.and_(*(part for part in smt.conjuncts(test) if not part.free.keys().isdisjoint(bound)))
+        # A symbol whose name begins with "loop" stands for a variable that a loop changes.
         if test.free.keys() - {*bound, *self._inputs} or any(s.name.startswith("loop") for s in test.symbols):
             raise Unsupported("a loop takes the first item of a collection that varies", "take it before the loop")
+        # The same queue must get the same choice, whatever its variables are called.
         canonical = {x: smt.variable(f"key{i} of {len(bound)}", x.sort) for i, x in enumerate(bound)}
         key = ahead, smt.substitute(test, canonical)
         if key not in self.made:
@@ -152,6 +162,7 @@ class HeadChoices:
             return replace(queue, branches=(Branch((), sym.to_bool(queue), self.head(branches)),))
         if start is smt.ZERO:
             return queue
+        # `queue[1:]`: the first branch that has any item loses its head, and the later ones stay whole.
         rest, head_is_earlier = [], smt.FALSE
         for branch, (nonempty, _) in zip(branches, self._heads(branches), strict=True):
             stays = smt.or_(head_is_earlier, smt.not_(smt.all_equal(branch.bound, self._head_key(branch))))

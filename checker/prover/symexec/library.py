@@ -99,6 +99,7 @@ class Aggregates(Operators):
         if not (isinstance(a, Term) and isinstance(b, Term)) or op not in (ast.Eq, ast.Lt, ast.LtE):
             return super().compare(op, a, b)
         found = super().compare(op, self._simplify_size(a, b), self._simplify_size(b, a))
+        # If one set contains the other, their sizes compare as the sets do.
         A, B = self._collection_by_size.get(a), self._collection_by_size.get(b)
         if sym.is_process_set(A) and sym.is_process_set(B):
             return smt.ite(smt.or_(sym.subset(A, B), sym.subset(B, A)), super().compare(op, A, B), found)
@@ -113,6 +114,7 @@ class Aggregates(Operators):
         if other is smt.ONE:
             several = sym.has_several(list(sym.branches(self.iterate(items))))
             return smt.ite(several, smt.constant(2), sym.to_int(sym.to_bool(items)))
+        # Against n or n - 1, it is enough to know whether none, one or more of the processes are missing.
         if other in (smt.PROCESS_COUNT, smt.plus(smt.PROCESS_COUNT, -1)) and sym.is_process_set(items):
             absent = self.binary(ast.Sub, self.to_set(sym.vector(tuple, lambda p: smt.RANK(p))), items)
             missing = self._simplify_size(self._len(absent), smt.ZERO if other is smt.PROCESS_COUNT else smt.ONE)
@@ -141,6 +143,7 @@ class Aggregates(Operators):
         """Evaluate `min` or `max` (the `op`): pairwise for a known length, else as the extreme item of a collection."""
         if not args or (len(args) > 1 and default is not MISSING):
             raise Unsupported(f"{op} gets no argument, or several and a default", "pass one collection")
+        # `min(1, len(xs))`, in either order, only asks whether there is an item.
         for one, size in (args, args[::-1]) if op == "min" and len(args) == 2 and key is None else ():
             if one is smt.ONE and isinstance(size, Term) and size in self._collection_by_size:
                 return self._simplify_size(size, smt.ZERO)
@@ -385,6 +388,7 @@ class Library(Aggregates):
     def _construct(self, kind: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Create a record. A field that its constructor does not set cannot be read."""
         given: dict[str, Value] = {}
+        # A generated constructor takes the fields from the arguments and defaults, then calls `__post_init__`.
         if (initialise := user_method(kind, "__init__")) is None:
             given = _bind_arguments(kind, kind.__name__, args, keywords)
             for name in getattr(kind, "_fields", None) or getattr(kind, "__dataclass_fields__", ()):
@@ -441,6 +445,7 @@ class Library(Aggregates):
             default = sym.Default(defaultdict, sym.PerProcess(value.kind, value.padded))
         else:
             default = sym.Default(defaultdict, getattr(value, "default", None) or getattr(value, "kind", tuple))
+        # The factory must return a new object each time, and the same value as `default` describes.
         is_new = not any(x.serial < self.heap.barrier for x in find_sites(value))
         is_zero = sym.terms_of(value) == sym.terms_of(default_value(default))
         is_known = isinstance(value, Term) or sym.is_a(value, dict, *sym.SEQUENCES, *SETS)
@@ -533,15 +538,17 @@ class Library(Aggregates):
             return SymCollection(range, self._range(smt.plus(stop, 1), smt.plus(start, 1)).branches)
         if step is not smt.ONE:
             raise Unsupported("a range skips numbers", "go through all processes, and choose among them with `if`")
-        if start.op == "const" and stop is smt.plus(smt.PROCESS_COUNT, start.data):
+        if start.op == "const" and stop is smt.plus(smt.PROCESS_COUNT, start.data):  # range(c, n + c)
             return sym.vector(range, lambda p: smt.plus(smt.RANK(p), start.data - 1))
-        if start is smt.ZERO and stop is smt.plus(smt.PROCESS_COUNT, 1):
+        if start is smt.ZERO and stop is smt.plus(smt.PROCESS_COUNT, 1):  # range(n + 1)
             return sym.pad(start, sym.vector(range, lambda p: smt.RANK(p)))
+        # A final part of range(n) or of range(1, n + 1) is indexed by processes too.
         base, offset = smt.split_offset(stop)
         if start.op == "const" and base is smt.PROCESS_COUNT and 0 <= offset <= min(start.data, 1):
             p = smt.fresh(smt.PROCESS)
             item = smt.plus(smt.RANK(p), offset - 1)
             return SymCollection(range, (Branch((p,), smt.le(start, item), item),), ascending=True, by_variables=True)
+        # range(1 if test else 0) has at most one item.
         if start is smt.ZERO and stop.op == "ite" and stop.args[1:] == (smt.ONE, smt.ZERO):
             return SymCollection(range, (Branch((), stop.args[0], start),), ordered=True)
         x = smt.fresh(smt.INT)
@@ -824,6 +831,7 @@ def bound_equality(a: Value, b: Value) -> Equality:
         require_data(both := sym.tuple_of(a, b), "compared")
         if any(isinstance(x, SymTuple) and user_method(x.kind, "__eq__") for x in components(both)):
             raise
+    # They surely are one object if they come from one site (see `heap`) at equal indexes.
     same = smt.or_(*(
         smt.and_(x.test, y.test, smt.all_equal(x.indexes, y.indexes))
         for x, y in itertools.product(sym.origins_of(a), sym.origins_of(b))

@@ -1,6 +1,12 @@
 """Symbolic execution of changes in place: assignments to items and attributes, and methods such as `append`.
 
-`library` computes the new contents of a collection. This layer stores them in the object's slot (see `heap`).
+A symbolic value never changes. The current contents of a mutable object are instead kept in a *slot*, a hidden
+variable, and each value has `origins` that say which object it is (see `heap`). For `log.add(x)`, `library` computes
+the new set, and this layer of the interpreter stores it in the slot of `log`. Any other name of that set sees the
+change, because a value is `resolve`d, that is, read again from the slots, before it is used.
+
+A *site* is where objects are created; `track` gives one to each new object. An `Unreadable` is a value whose contents
+are not known, such as a list while a loop appends to it. Using it raises Unsupported.
 """
 
 from __future__ import annotations
@@ -77,6 +83,7 @@ class Mutation(Library):
         """Take over the slots with which a call ends. It has changed the older ones that are in `written`."""
         memory = self.memory
         for slot, value in slots.items():
+            # A new object needs no condition, nor one whose constructor is running: it exists only on this path.
             if slot not in memory or (slot in written and self.heap.sites[slot].constructor_path is self.path):
                 memory[slot] = value
             elif slot in written:
@@ -101,6 +108,7 @@ class Mutation(Library):
         if (site := self.heap.sites.get(name)) is None:
             self.bind(name, self.track(value, sharing, name))
             return
+        # The slot of a record holds a field, which may be an object. That of a collection holds its own contents.
         indexes = tuple(dict.fromkeys((*self.loop_variables, *site.indexes)))
         if site.record:
             value = self.heap.track(value, self.memory, name, indexes, sharing)
@@ -111,10 +119,12 @@ class Mutation(Library):
         self._spend_iterators(site)
 
     def _spend_iterators(self, site: Site) -> None:
+        """Forbid further use of the iterators that are younger than the changed object, and so may read it."""
         for iterator in self.iterators:  # it would read the new contents
             iterator.spent |= any(x.serial < iterator.sites_before for x in site.ancestors)
 
     def _write(self, target: Value, part: int, value: Value, how: str) -> None:
+        """Store a value in slot number `part` of the object `target`; `how` names the method for the log of writes."""
         require_eager(sym.tuple_of(value))
         if isinstance(value, sym.Transient):
             raise Unsupported(f"{value.noun} is kept in an object", "keep numbers, lists, dicts and sets there")
@@ -136,12 +146,13 @@ class Mutation(Library):
         self._write(owner, field_names(owner.kind).index(name), value, "")
 
     def hide_field(self, owner: Value, name: str, is_hidden: bool) -> None:
-        """Forbid or allow the use of a record's field. A rewritten loop gives it other values than Python does."""
-        if (
-            len(origins := sym.origins_of(owner)) != 1
-            or name not in field_names(owner.kind)
-            or not origins[0].site.record
-        ):
+        """Forbid or allow the use of a record's field.
+
+        A loop that `while_rewriting` has changed gives the field other values than Python does, so its body must not
+        see it.
+        """
+        origins = sym.origins_of(owner)
+        if len(origins) != 1 or name not in field_names(owner.kind) or not origins[0].site.record:
             raise Unsupported("the loop makes its buffer anew", "remove each entry from the buffer where you handle it")
         slot = [*origins[0].site.initial][field_names(owner.kind).index(name)]
         self.heap.write_only = self.heap.write_only | {slot} if is_hidden else self.heap.write_only - {slot}

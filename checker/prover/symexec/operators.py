@@ -3,6 +3,9 @@
 Where an operation may raise an error, it records an obligation: a side condition that the proof must establish. A
 `SymTuple` has a known length. A `SymCollection` is a union of *branches*, each a comprehension `item for bound if
 test`. A *vector* has one item per process, and `RANK(p)` is the number of process p, from 1.
+
+For example, `V[k - 1]` for a vector is the item of process k, with the obligation that k is from 1 to n. A *padded*
+sequence has n + 1 items, so that `V[k]` is that item. An operation that has no exact formula raises Unsupported.
 """
 
 from __future__ import annotations
@@ -154,6 +157,7 @@ class Operators:
         keys = tuple(b._replace(item=sym.key_of(b.item)) for b in value.branches)
         shape = infer_shape(self.to_set(SymCollection(object, keys)))
         assert isinstance(shape, Entries)
+        # An unknown set stands for the keys that reading has added. Those that are not stored have the default.
         (extra,) = arbitrary_value(shape, f"{UNKNOWN_KEYS} {next(_serial)}", self.loop_variables).branches
         test = smt.and_(extra.test, smt.not_(sym.contains(value, extra.item)))
         default = as_constant(default_value(value.default)) if is_kept else self.missing_item(value)
@@ -210,6 +214,8 @@ class Operators:
             if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == smt.BOOL:
                 # There is a value for False and one for True, and these may be steps.
                 return SymCollection(dict, pairs, distinct=True)
+            # Two pairs with one key must usually be equal. Not so if they are sorted by the key and then by the last
+            # variable: Python keeps the last pair, and `deduplicate` the one with the greatest number.
             keys = [b._replace(bound=b.bound[:-1], item=sym.key_of(b.item)) for b in pairs]
             numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
             last_wins = numeric and found.by_variables and begins_with_variables(keys)  # as in `deduplicate`
@@ -236,6 +242,7 @@ class Operators:
     def unpack(self, value: Value, count: int, star: int | None = None) -> tuple[Value, ...]:
         """Return the values that `a, b = value` assigns; `star` is the index of a target such as `*rest`."""
         row = self.members(value)
+        # The starred target takes the items from `star` to `end`: all that the other `count - 1` targets leave.
         if star is not None and isinstance(row, SymTuple) and (end := star + len(row.items) - count + 1) >= star:
             return (*row.items[:star], SymTuple(list, row.items[star:end]), *row.items[end:])
         if count == 1 and star is None and isinstance(row, SymCollection):
@@ -255,6 +262,7 @@ class Operators:
         if self.choices:
             with suppress(Unsupported):
                 return self.choices.head(found)
+        # Without a queue, each branch has at most one item here, so its last item is its first.
         if any(b.ahead for b in found):
             raise Unsupported("a loop takes the first item of a queue that varies", "take it before the loop")
         return sym.merge_cases([(smt.exists(b.bound, b.test), last_item(b)) for b in found])
@@ -400,8 +408,10 @@ class Operators:
             isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None
         )
         is_update = is_update and head.start in (None, smt.ZERO) and not (tail.stop or tail.then)
+        # In `V[:-1] + (item,) + V[0:]` the second slice is the whole vector, so the start 0 is refused.
         if not is_update or tail.start is not smt.plus(head.stop, 1) or tail.start is smt.ZERO:
             raise Unsupported("these slices do not replace exactly one item", SLICE_ADVICE)
+        # Process k gets the new item. Those before it keep the items of `left`, and those after it of `right`.
         k, left, right = self.process_at(head.stop), head.vector, tail.vector
         return sym.vector(
             tuple,

@@ -1,6 +1,12 @@
 """Checks that reject code in which a built-in operation would raise an error or confuse two types.
 
-They include the conditions under which a function with `functools.cache` or `lru_cache` returns what its code computes.
+The formulas know values only up to `==`. Python knows more: `1 == True`, yet `{1} | {True}` keeps just one of the two,
+and later code can tell which. Such values are called *confusable*. Python also raises errors where a formula has a
+value, as when it hashes a list or sorts None among numbers.
+
+The last part of the module is about `functools.cache` and `lru_cache`. The interpreter executes the code of a cached
+function. That is exact only if the cache holds no stale result, and cannot take one argument for a confusable one.
+
 The values are symbolic: an SMT `Term`, a `SymTuple` (known length), a `SymCollection` or a `Maybe` (optional).
 """
 
@@ -164,6 +170,7 @@ def _record_key(function: Any, arguments: SymTuple) -> SymTuple:
 
 
 def _fields_of(model: Model) -> SymTuple:
+    """Return a model as a cache compares it: by its fields. Raises Unsupported if `==` ignores an attribute."""
     owner: Any = next(base for base in type(model).__mro__ if "__eq__" in vars(base))
     compared = [field.name for field in fields(owner) if field.compare] if is_generated(owner, "__eq__") else None
     if compared is None or not vars(model).keys() <= set(compared):
@@ -201,6 +208,7 @@ def _cached_calls(function: Any) -> Iterator[tuple[tuple[Any, ...], dict[str, An
     each name with its value; and if the cache is `typed`, the type of each argument.
     """
     parts_per_value = 2 if function.cache_parameters()["typed"] else 1
+    # A cache offers no access to its keys, but the garbage collector shows its dict.
     tables = [x for x in gc.get_referents(function) if type(x) is dict and x is not vars(function)]
     for key in [key if type(key) is tuple else (key,) for table in tables for key in list(table)]:
         positional = next((i for i, x in enumerate(key) if type(x) is object), len(key) // parts_per_value)

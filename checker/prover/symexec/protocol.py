@@ -4,6 +4,11 @@ Any step of such a model may transmit copies (a message to one destination) and 
 a message. Each method becomes a `Handler`, and each step that it can return becomes a `Move`. A shape is the inferred
 type of a stored value, and a cell defines one SMT function of it. A `Branch` is a comprehension `item for bound if
 test`. ME takes the step; the copy that it receives is message NUMBER of SENDER.
+
+`translate_protocol` executes each method on an arbitrary state and an arbitrary message, copy or signal. These need
+shapes, which depend on what the methods store and transmit. So it repeats that, and *widens* the shapes to cover the
+results, until nothing changes. Then it encodes the state, the packets and the deliveries of each move as cells. An
+*obligation* is a side condition, such as "the dict has the key", that the proof must establish.
 """
 
 from __future__ import annotations
@@ -53,6 +58,7 @@ FROM = smt.variable("from", PROCESS)
 OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
 ONE_DELIVERY = "a step delivers at most one message"
 MAX_SIGNAL_KINDS = 12
+"""Each kind gets a handler of its own, and a signal that wraps the one received would make ever new kinds."""
 
 
 class Transmission(NamedTuple):
@@ -168,6 +174,7 @@ class MethodInterpreter(Interpreter):
         """Evaluate `len`. Under unicast, the new message has exactly one destination."""
         if self.load == "unicast" and isinstance(value, SymCollection) and len(value.branches) == 1:
             bound, test, item, _ = value.branches[0]
+            # This is the set of destinations as `symbolic_message` builds it.
             if test.data == DEST and test.args[1:] == (NUMBER, *bound) and item is RANK(*bound):
                 return smt.ONE
         return super()._len(value)
@@ -195,9 +202,9 @@ def translate_protocol(
     """Translate a model under a load. Raises Unsupported, with the file and line of the offending code."""
     require_supported_model(model)
     protocol = SymbolicProtocol()
-    for _ in range(
-        MAX_WIDENINGS
-    ):  # an empty queue shows its shape only after some steps, and cannot be read until then
+    # An empty queue shows its shape only after some steps, and cannot be read until then. So only the errors of the
+    # last round count.
+    for _ in range(MAX_WIDENINGS):
         before, translated, errors = protocol.summary(), [], []
         for name, kind in _methods_to_translate(protocol):
             handler = Handler(name, kind, source_location(getattr(model, name)))
@@ -340,7 +347,7 @@ def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Br
         sender, to, *message = map(run.unwrap, branch.item.items[:-1])
         control, to = branch.item.items[-1], run.process(sym.to_int(to), "the receiver of a packet is a process")
         run.require(sym.equal(sender, RANK(ME)), "a packet has this process as its sender")
-        if message:
+        if message:  # a Packet; a Signal has no such field
             author, number = _message_id(message[0])
             origin = author if protocol.relays else ME
             is_dest = smt.TRUE if protocol.relays else DEST(ME, number, to)
@@ -353,6 +360,8 @@ def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Br
             run.require(sym.equal(one, _with_original_messages(one)), "a message in a signal is unchanged")
         kind = protocol.register_signal(control)
         cells = list(shapes.to_cells(protocol.signals[kind], control, SIGNAL, run.require))
+        # The functions without arguments must be exactly the numbers that identify a signal. A set whose entries have
+        # no key would add one.
         if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):
             raise Unsupported("a signal has a set whose entries have no numbers", "use a tuple, or truth values")
         return Transmission(branch, to, cells, kind=kind)

@@ -1,4 +1,10 @@
-"""The symbolic interpreter's run-time data: variable scopes, closures and iterators, with helpers for syntax trees."""
+"""The symbolic interpreter's run-time data: variable scopes, closures and iterators, with helpers for syntax trees.
+
+- A `Scope` has the variables of one call, and an `Exit` those at a `return`, `break` or `continue`.
+- `Closure`, `BoundMethod`, `OneShotIterator` and `StarArgument` are values that code may use but not store.
+- `walk_scope` and the functions after it tell which names a piece of code assigns or mentions.
+- `to_symbolic` converts a global or a field of the model to a symbolic value (see `values`).
+"""
 
 from __future__ import annotations
 
@@ -36,6 +42,7 @@ class Scope:
     captured: frozenset[str] = frozenset()
     """The names that local functions and lambdas mention."""
     iterators_before: int = 0
+    """The number of iterators that existed when the scope began. Only later ones can read its variables."""
     is_comprehension: bool = False
     test_path: Term | None = None
     """While the test of an `if` or a `while` is evaluated, the path condition of that statement."""
@@ -99,7 +106,9 @@ class OneShotIterator(Transient):
 
     items: Value
     depth: int
+    """The number of symbolic loops around its creation. In a deeper one, it would be used many times."""
     sites_before: int
+    """The number of sites (see `heap`) at its creation. It may read the objects of any of them."""
     spent: bool = False
     reads: frozenset[Site] = frozenset()
     """The ancestors of the objects that Python may read while it yields the items."""
@@ -185,6 +194,7 @@ def mutable_depth(value: Value) -> int:
     if isinstance(value, sym.Maybe):
         return mutable_depth(value.value)
     if not isinstance(value, SymTuple | SymCollection):
+        # Unknown contents count as mutable, at a depth beyond that of any real value.
         return 99 if isinstance(value, Transient | sym.TruthOnly | sym.Unreadable) else 0
     items = value.items if isinstance(value, SymTuple) else [b.item for b in value.branches]
     inner = max((mutable_depth(sym.value_of(item) if value.kind is dict else item) for item in items), default=0)

@@ -8,6 +8,13 @@ A *shape* is the inferred type of a value, and decides the encoding. Each functi
 
 `arbitrary_value` builds the value before a step from such functions, and `to_cells` defines them after the step. A
 *group* is a set of processes as a single term.
+
+The key of an entry consists of the numbers and Booleans in it, outside nested collections; for a dict, those of its
+key. The parameters of a function are its *axes*, and a `Cell` is the definition of one function in terms of them. After
+`M[me][k] = 0`, the cell of state.M is "0 if (axis0, axis1) == (me, k), else state.M(axis0, axis1)".
+
+`infer_shape` gives the shape of one value, and `join` a shape that covers two. In the functions below, `at` has the
+arguments that the enclosing vectors and entries contribute.
 """
 
 from __future__ import annotations
@@ -204,6 +211,7 @@ def _entry_shape(item: Value) -> Shape:
 
 def widen(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     """Widen a shape to cover this value, for a model without queues: tuples of varying length lose their order."""
+    # Go into records and vectors part by part, since a sequence of varying length may lie within.
     if isinstance(value, SymTuple) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
         before = known.parts if known else (None,) * len(value.items)
         if len(before) == len(value.items):
@@ -222,6 +230,7 @@ def widen(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Sh
     with suppress(Unsupported):
         if not has_queue(joined := join(known, infer_shape(value))):
             return joined
+    # The join would be a queue, or does not exist: keep the items of both, without their order.
     items = (*sym.branches(arbitrary_value(known, "") if known else sym.tuple_of()), *sym.branches(value))
     return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None, _variant(kind))
 
@@ -355,12 +364,14 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
 
 
 def _key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], Term]:
+    """Return the Python value of each part of a key, by its index path in the entry."""
     return {indexes: scalar.value(k) for (indexes, scalar), k in zip(shape.keys().items(), key, strict=True)}
 
 
 def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], require: Require) -> tuple[Term, Value]:
     """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
     parts = _key_values(shape, key)
+    # Each branch gives at most one entry for the key. Where two branches give one, these must be equal.
     keyed = (b._replace(item=_with_parts(b.item, parts), ahead=None) for b in _restrict_to_key(shape, value, key))
     unique = SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed))
     cases = sym.find_by_key(unique, lambda _: smt.TRUE)
@@ -420,6 +431,7 @@ def to_cells(
         has, value = sym.split_optional(value)
         yield Cell(_apply_symbol(f"{path}.test", at, BOOL).data, has, present)
         _, inner = shape.parts
+        # While the value is None, its functions have fixed blank values, so that None has a single encoding.
         given, blank = (to_cells(inner, x, f"{path}.value", require, at, present) for x in (value, None))
         for a, b in zip(given, blank, strict=True):
             yield Cell(a.symbol, smt.ite(has, a.value, b.value), a.present)
@@ -455,6 +467,7 @@ def _restrict_to_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> lis
 
 def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
     """Define a queue's `ahead` predicate: an earlier branch comes first, and each branch keeps its own order."""
+    # The predicate takes two keys, one after the other.
     half = len(ahead.takes) // 2
     firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
     cases = [

@@ -2,6 +2,10 @@
 
 Statements that the interpreter does not support are rewritten into equivalent ones that it does. For example, `match`
 becomes `if`, for patterns of values, names, sequences and records.
+
+The check matters because the prover reads the file, while Python runs the loaded code: after an edit, a proof would be
+about another program. A rewriting may insert an `assert` or a use of a value only to make the interpreter refuse the
+cases in which it would not be exact.
 """
 
 from __future__ import annotations
@@ -159,14 +163,17 @@ class _Rewriter(ast.NodeTransformer):
 
 def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
     """Yield the statements that replace one of the forms that `desugar` lists; nothing for any other node."""
+    # No variable of the model can have this name.
     name = f"a variable for line {getattr(node, 'lineno', 0)}"
     match node:
         case ast.Match():
             yield from _match_to_ifs(node, name)
+        # `for ... else`: a flag tells whether the loop has ended without `break`.
         case ast.For(target, items, body, [_, *_] as otherwise):
             yield _assignment(name, ast.Constant(True))
             yield ast.For(target, items, _flag_breaks(body, name), [])
             yield ast.If(ast.Name(name, ast.Load()), otherwise, [])
+        # `for x in items: if x not in owner: owner.append(x)` becomes one call of `extend`.
         case ast.For(
             ast.Name(x) as target, items,
             [ast.If(ast.Compare(ast.Name(y), [ast.NotIn()], [owner]), [ast.Expr() as added], [])], [],
@@ -176,6 +183,7 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             extend = ast.Attribute(owner, "extend", ast.Load())
             missing = _call(_find_missing, owner, _call(list, ast.Name(name, ast.Load())))
             yield ast.Expr(ast.Call(extend, [missing], []))
+        # `while k < stop: ...; k += 1` becomes `for k in range(k, stop): ...`, and likewise with `<=`.
         case ast.While(
             ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
             [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
@@ -234,6 +242,7 @@ def _is_counting_loop(counter: str, stop: ast.expr, body: list[ast.stmt]) -> boo
     inside = [node for statement in body for node in ast.walk(statement)]
     written = [n for n in inside if isinstance(getattr(n, "ctx", None), ast.Store | ast.Del)]
     written += [n.func for n in inside if isinstance(n, ast.Call) and isinstance(n.func, ast.Attribute)]
+    # The variables at the root of what is assigned, or of what a method is called on: `s` for `s.log.add(x)`.
     changed = {re.split(r"\W", ast.unparse(n))[0] for n in written}
     limit = {n.id for n in ast.walk(stop) if isinstance(n, ast.Name)}
     is_pure = all(ast.unparse(n.func) == "len" for n in ast.walk(stop) if isinstance(n, ast.Call))

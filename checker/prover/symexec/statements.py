@@ -1,6 +1,16 @@
 """Symbolic execution of statements and of calls of Python functions. Both branches of an `if` run and are merged.
 
-A call takes the slots of all mutable objects (see `heap`) along as variables, and hands them back when it returns.
+    if t > last:
+        last = t          # afterwards `last` is the term "t if t > last else last"
+    if not ready:
+        return None       # an `Exit` with the condition "not ready"; the rest runs under the condition "ready"
+
+Each statement returns a `Flow`: the condition under which the next one is reached, and the exits on the way. The result
+of a call is the merge of the values of all its `return` exits. `self.path` is the condition under which the current
+code runs, and `self.require` records a side condition that the proof must establish.
+
+The contents of mutable objects are in *slots*, hidden variables (see `heap`). A call takes all slots along, and hands
+them back when it returns.
 """
 
 from __future__ import annotations
@@ -38,6 +48,7 @@ class Flow(NamedTuple):
 
 
 MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
+"""Calls are inlined, so a recursion whose end depends on unknown values would be executed for ever."""
 ONE_ITERATION = "the `while` loop ends after one turn"
 FALLS_THROUGH = Flow(smt.TRUE, [])
 
@@ -64,6 +75,7 @@ class Statements(Expressions):
             if isinstance(function.function, str):
                 return self.call_method(self.resolve(function.receiver), function.function, args, keywords)
             return self.call(function.function, [function.receiver, *args], keywords)
+        # The next three are checks that `while_rewriting` has inserted into a loop.
         if function is scopes.require_unchanged:
             return scopes.require_unchanged(*args)
         if function is scopes.hide_field:
@@ -78,6 +90,7 @@ class Statements(Expressions):
         if not isinstance(function, FunctionType) or _is_stdlib(function):
             return super().call(function, args, keywords)
         node, names = scopes.find_definition(function), function.__code__.co_varnames[: function.__code__.co_argcount]
+        # The defaults belong to the last parameters.
         defaults = dict(zip(names[::-1], (function.__defaults__ or ())[::-1], strict=False))
         defaults = {name: scopes.to_symbolic(x) for name, x in (defaults | (function.__kwdefaults__ or {})).items()}
         return self._execute_function(node, function, _bind_parameters(node, defaults, args, keywords), None)
@@ -93,7 +106,7 @@ class Statements(Expressions):
         if caller:
             variables = {name: self.track(value) for name, value in parameters.items()}
             variables |= self.heap.slots_in(caller.memory)
-        else:
+        else:  # the outermost call may change only the arguments from `track_input`
             variables = {name: x if find_sites(x) else as_constant(x) for name, x in parameters.items()} | self._inputs
         scope = Scope(function, variables, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
         scope.captured = frozenset(scopes.mentioned_names(*(n for n in all_nodes if isinstance(n, Definition))))
@@ -101,7 +114,7 @@ class Statements(Expressions):
         if is_generator := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.walk_scope(body)):
             scope.variables[YIELDED] = EMPTY_TUPLE
         self._calls.append(node)
-        yielded, writes, sites = set(self.heap.yielded), len(self.heap.writes), self.heap.count
+        yielded, first_write, first_site = set(self.heap.yielded), len(self.heap.writes), self.heap.count
         try:
             with (
                 self.in_scope(scope),
@@ -118,7 +131,7 @@ class Statements(Expressions):
                 self.merge_branches([(one.test, self.heap.slots_in(one.variables)) for one in exits if caller])
                 slots, scope.variables = scope.variables, {}  # a local function must not read them later
             if caller:
-                self.adopt_slots(slots, {one.slot for one in self.heap.written_since(writes, sites)})
+                self.adopt_slots(slots, {one.slot for one in self.heap.written_since(first_write, first_site)})
             return self.make_iterator(result) if is_generator else result
         finally:
             self._calls.pop()
@@ -210,6 +223,7 @@ class Statements(Expressions):
             self.call(Closure(loop, self.scope, {}), [], {})
 
     def _condition(self, node: ast.expr) -> Term:
+        """Evaluate the test of an `if` or a `while`, in which `:=` is allowed."""
         self.scope.test_path = self.path
         test, self.scope.test_path = self.evaluate_test(node), None
         return test
@@ -278,6 +292,7 @@ class Statements(Expressions):
             owner, key = self.unwrap(self.evaluate_target(target.value)), self.evaluate(target.slice)
             self.insert_default(self.resolve(owner), key)
             owner = self.resolve(owner)
+            # In `counts[k] += 1`, a missing key of a Counter or a defaultdict has the default number.
             is_counted = sym.is_a(owner, dict) and owner.default and isinstance(owner.default.value, Term)
             old = (
                 self.call_method(owner, "get", [key, owner.default.value], {})
@@ -295,6 +310,7 @@ class Statements(Expressions):
         if in_place := sym.is_a(old, list, set, dict, deque) or isinstance(old, sym.Unreadable):
             self.change_by_operator(old, op, operand)
         new = self.resolve(old) if in_place else self.track(self.binary(op, old, operand))
+        # Python now assigns the result to the target, even after a change in place.
         if isinstance(target, ast.Name):
             if not in_place:
                 self.bind(target.id, new)

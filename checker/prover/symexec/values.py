@@ -4,6 +4,15 @@ A number or a Boolean is an SMT `Term`. A tuple, list or record (named tuple, da
 Any other collection is a SymCollection: a union of *branches*, each a comprehension `item for bound if test`. None,
 strings, functions, classes and the model stand for themselves. A string that varies, such as a mode that is "idle" or
 "busy", is a SymString; its possible values are its *words*. A *group* is a set of processes as a single term.
+
+    (me, 0)                          a SymTuple of two terms
+    [p for p in range(1, n + 1) if V[p - 1] > 0]
+                                     one branch: `bound` is (p,), `test` is V(p) > 0, and `item` is the number of p
+    S | {x}                          the branches of S, and one with no variables whose item is x
+
+So a question about a collection becomes a formula with quantifiers: `y in S` is "for some branch and some values of its
+variables, the test holds and the item equals y". The `kind` of a value is its Python class. A mutable value also has
+`origins`, which say which object it is (see `heap`).
 """
 
 from __future__ import annotations
@@ -297,6 +306,7 @@ def with_origins(value: Value, origins: tuple[Origin, ...], default: Default | N
     """Return the same contents as another object. A `default` makes a dict a Counter or a defaultdict."""
     if origins_of(value) == origins and default is None:
         return value
+    # The dataclass is frozen, and its constructor does not take these two fields.
     vars(found := copy(value)).update({"origins": origins, "default": default} if default else {"origins": origins})
     return found
 
@@ -491,7 +501,7 @@ def split_optional(value: Value) -> tuple[Term, Value]:
 
 
 def _as_groups(a: Value, b: Value) -> list[Term]:
-    """Convert two sets of processes to groups if one of them is a key; else return an empty list."""
+    """Convert two sets of processes to groups if one of them already comes from a group; else return an empty list."""
     is_key = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
     return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if is_key]
 
@@ -552,6 +562,7 @@ def compares_fields(record: SymTuple) -> bool:
     kind = record.kind
     if issubclass(kind, tuple | list | KeyedRecord) or kind.__module__.startswith("precede.checker."):
         return True
+    # `dataclass` must have written `__eq__`, for these very fields, and the record may have no further attribute.
     is_generated = getattr(getattr(kind.__eq__, "__code__", None), "co_qualname", "").startswith("__create_fn__")
     owner = next(base for base in kind.__mro__ if "__eq__" in vars(base))
     is_own = vars(owner).get("__dataclass_fields__") is getattr(kind, "__dataclass_fields__", ())
@@ -576,6 +587,7 @@ def merge(test: Term, a: Value, b: Value) -> Value:
 
 def _merge_origins(test: Term, a: Value, b: Value) -> tuple[Origin, ...]:
     """Return the origins of `a if test else b`, with one case for each site."""
+    # A value without origins is a new object. A site that only one side has gets the test FALSE on the other.
     yes, no = ({x.site: x for x in origins_of(value) or [Origin(TRUE, None, None)]} for value in (a, b))
     found = []
     for site in yes | no:
@@ -642,6 +654,7 @@ def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[
     """Return for each branch the formula "an item's key satisfies the test", and that item."""
     found = []
     for bound, condition, item, _ in filter_branches(collection, test):
+        # The test fixes variables of the branch, as `k == sender` fixes k. The item must need no others.
         solution, rest = smt.solve(bound, condition)
         item, unsolved = substitute(item, solution), [v for v in bound if v not in solution]
         if any(v in term.free for term in terms_of(item) for v in unsolved):
