@@ -7,7 +7,10 @@ until nothing is new. Independent steps of P and Q are thus computed once each, 
 To find compatible pairs fast, `index` groups local states by *frontier*: a process with the newest send that it knows
 of each process. An *orbit* is a set of frontiers that differ only by a permutation of the processes (see `symmetry`).
 `space` stores states and packets, `monitor` evaluates properties in Python, and `watch` enforces the limits. *Full*
-pasts keep the past of each send; *light* ones do not.
+pasts keep the past of each send; *light* ones do not. Each step is made in two phases: the Python model is *called*,
+perhaps by worker processes, and then a kernel *builds* the step, which adds the causal past and checks the properties.
+
+Read `Closure._run_rounds` first. The tables only grow, so what is new in a round is a range of numbers in each table.
 """
 
 from __future__ import annotations
@@ -84,6 +87,7 @@ class Closure:
         self.symmetry = new_symmetry(space.processes, space.bounds.sends, EVERY_ORBIT if by_symmetry else 0)
         self.checksums = symmetry.new_checksums(self.symmetry, space.processes)
         self.pairs = 0
+        """The number of (local state, packet) pairs tried, without those tried only to test the model's symmetry."""
         self.check_only_pairs = 0
         self.rounds = 0
         self.complete = False
@@ -94,7 +98,7 @@ class Closure:
         self.buffer = new_pair_buffer(MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE)
         self._threads = ThreadPool(2)
         self._indexed_locals = 0
-        self._indexed_packets = 1
+        self._indexed_packets = 1  # packet 0 and event 0 mean "none"
         self._indexed_events = 1
         self._late = 0
         """The number of late packets among those indexed last; see `index_packets`."""
@@ -127,6 +131,7 @@ class Closure:
         return self.watch.must_stop(*sizes, self.rounds, "histories")
 
     def _take_pending(self) -> PendingRanges:
+        """Return what was added since the last call, which from now on counts as indexed."""
         space = self.space
         locals_ = Span(self._indexed_locals, int(space.locals.size[0]))
         packets = Span(self._indexed_packets, int(space.packets.size[0]))
@@ -143,6 +148,7 @@ class Closure:
         self.symmetry = symmetry.reserve_symmetry(self.symmetry, events.end)
         hash_events(space.kernel_tables, self.symmetry, *events)
         begin = locals_.begin
+        # Kernels cannot enlarge arrays. So `index_locals` stops when one may overflow, and resumes once it has grown.
         while True:
             index = self.index
             reserve(index.cells, max(len(index.cells.item) // 2, 4 * len(index.frontiers.owner)))
@@ -177,13 +183,15 @@ class Closure:
         begin, end = new.locals
         senders = np.empty(end - begin, np.int32)
         senders = senders[: list_senders(space.kernel_tables, begin, end, senders)]
-        first, *rest = np.array_split(senders, 1 + len(senders) * space.system.width // 10_000)  # to report progress
+        # The calls are made in parts of about 10,000 sends, to report progress in between. The index is filled while
+        # the workers make the first part.
+        first_part, *other_parts = np.array_split(senders, 1 + len(senders) * space.system.width // 10_000)
         if (
-            not space.call_sends(first, self.watch.is_interrupted, partial(self._add_to_index, new))
+            not space.call_sends(first_part, self.watch.is_interrupted, partial(self._add_to_index, new))
             or self.watch.reason
         ):
             return None
-        if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in rest):
+        if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in other_parts):
             return None
         others = senders[:0]
         if space.system.has_internal:
@@ -196,12 +204,13 @@ class Closure:
         space = self.space
         first_new = int(space.locals.size[0])
         space.build_sends(senders, run_kernel)
-        others, internal = others[internal[0] >= 0], internal.compress(internal[0] >= 0, axis=1)
+        has_steps = internal[0] >= 0  # `internal` has a column for each of the `others`; see `call_internals`
+        others, internal = others[has_steps], internal.compress(has_steps, axis=1)
         space.build_internals_and_faults(others, internal)
         self._grow_index()
         if self.monitor.active:
             self.monitor.check_sends_and_internals(senders, others)
-        if self.symmetry.one_in:
+        if self.symmetry.one_in:  # 0 without symmetry reduction
             checksum_sends(self.checksums, self.symmetry, space.kernel_tables, senders, space.choices)
         record_sends(space.kernel_tables, self.index.locals, self.violations, first_new, senders)
         record_internals(space.kernel_tables, self.index.locals, self.violations, first_new, others)
@@ -216,20 +225,24 @@ class Closure:
         if self._follows_channel_order():
             build_sends(call)
             return all(map(self._receive_in_order, self._iter_batches(new)))
+        # `begun` has the batches that were handed to the workers and are not built yet, the oldest first.
         space, begun = self.space, deque[tuple[Array, CallBatch]]()
         ahead = 1 if self.symmetry.one_in else BATCHES_AHEAD  # a built batch may switch to sampling, or drop states
         has_thread = ahead > 1 and self.watch.limits.worker_count > 2
         batches = filter(len, self._iter_batches(new))
 
         def begin_batches(count: int) -> None:
+            """Begin further batches, until `count` are under way or none is left."""
             begun.extend((pairs, space.begin_receives(pairs)) for pairs in islice(batches, count - len(begun)))
 
         def serve_workers() -> None:
+            """Give the workers more calls, and merge the results that are ready for the oldest batch."""
             begin_batches(ahead + 1)
             _, earliest = begun[0]
             space.caller.collect(earliest)
 
         def run_kernel(kernel: Callable[[], object]) -> None:
+            """Run a kernel that builds steps: in the second thread if the workers have calls, and else in this one."""
             if has_thread and any(batch.blocks for _, batch in begun):
                 self._run_in_thread(kernel, serve_workers)
             else:
@@ -312,7 +325,11 @@ class Closure:
         self.buffer = new_pair_buffer(BATCH_SIZE)
 
     def _iter_batches(self, new: PendingRanges) -> Iterator[Array]:
-        """Yield all compatible pairs with a new member, in batches that fit the buffer."""
+        """Yield all compatible pairs with a new member, in batches that fit the buffer.
+
+        They come in three groups: new local states with all packets; new packets with the older local states that do
+        not know of their messages; and *late* packets with the older local states that do (see `pairing`).
+        """
         locals_, packets = new.locals, new.packets
         space = self.space
         scratch = np.zeros(space.processes, np.int32)
@@ -349,6 +366,7 @@ class Closure:
     def count_unreduced(self) -> int | None:
         """Return the number of local states without symmetry reduction; None if the symmetry check failed."""
         compared = self.checksums.every if self.symmetry.one_in == EVERY_ORBIT else self.checksums.sampled
+        # There is one sum for each tested permutation of the processes. For a symmetric model they are equal.
         if len(np.unique(compared)) > 1:
             return None
         counts = np.zeros(len(self.symmetry.names), np.uint64)

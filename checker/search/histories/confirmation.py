@@ -5,6 +5,11 @@ The *closure* is the set of local states and packets that the histories engine r
 past. The explicit-state engine explores every run with exactly these sends, shortest first. If a candidate does not
 determine the length of its run, `shorten_counterexamples` then looks for a shorter run with other sends.
 
+For example, the closure says that process 3 can deliver 2.1 before 1.1. The script is "1 sends to {2, 3}, 2 sends to
+{3}". Its few runs are searched for a violation of CausalOrder, and only a run found there is reported. Each property
+has its own *bit* (Minimality has four) in the flags that mark violating steps.
+
+The same is done for the coverage report, which says which labelled statements of the model were executed.
 A model call leaves a coverage *mark* when a labelled statement runs, changes a variable or waits. Random runs confirm
 marks first. For each remaining mark, `confirm_labels` picks a call that left it, and explores that call's script.
 A `TransmissionClosure` keeps no such calls, so the first global states are searched instead.
@@ -61,6 +66,7 @@ def extract_script(closure: AnyClosure, bit: int, rank: int) -> SendScript:
     local, packet, after = (int(column[bit, rank]) for column in (log.local, log.packet, log.after))
     if isinstance(closure, TransmissionClosure):
         return _extract_node_script(closure, local, max(0, packet))
+    # A negative `packet` means a send or an internal step. Only the state after it knows of that send.
     return extract_pair_script(closure.space, after if packet < 0 else local, packet)
 
 
@@ -76,6 +82,7 @@ def _extract_node_script(closure: TransmissionClosure, node: int, parcel: int) -
     space, net = closure.space, closure.net
     chains = []
     for process in range(space.processes):
+        # The state just after the newest known transmission of the process knows its sends up to there.
         event = int(newest_known(net, int(net.nodes.knowledge[node]), parcel, process))
         past = space.locals.past[space.steps.next[net.events.step[event]]]
         chains.append(_destinations_up_to(space, int(space.pasts.newest[past, process])) if event else ())
@@ -101,14 +108,15 @@ class Confirmation:
 
 def confirm_violation(closure: AnyClosure, bit: int, item: Property, watch: LimitMonitor) -> Confirmation:
     """Explore the candidates' scripts, cheapest first. Among candidates of equal cost, the shortest run wins."""
-    index, violations, scenario = bit.bit_length() - 1, closure.violations, closure.space.scenario
+    # `bit` is a mask with one bit set, and the log of violations is indexed by the position of that bit.
+    position, violations, scenario = bit.bit_length() - 1, closure.violations, closure.space.scenario
     searched: set[SendScript] = set()
     best: Counterexample | None = None
-    cost = -1
-    for rank in range(int(violations.kept[index])):
-        if best is not None and int(violations.cost[index, rank]) > cost:
+    best_cost = -1
+    for rank in range(int(violations.kept[position])):
+        if best is not None and int(violations.cost[position, rank]) > best_cost:
             break
-        script = extract_script(closure, index, rank)
+        script = extract_script(closure, position, rank)
         if script in searched:
             continue
         if len(searched) == MAX_SCRIPTS or watch.is_interrupted():
@@ -116,7 +124,7 @@ def confirm_violation(closure: AnyClosure, bit: int, item: Property, watch: Limi
         searched.add(script)
         found = _find_counterexample(closure.space.calls, _script_to_scenario(script, scenario), bit, item, watch)
         if found is not None and (best is None or len(found.schedule) < len(best.schedule)):
-            best, cost = found, int(violations.cost[index, rank])
+            best, best_cost = found, int(violations.cost[position, rank])
     return Confirmation(best, len(searched))
 
 
@@ -131,21 +139,21 @@ def shorten_counterexamples(
     checked = tuple(dict.fromkeys(items[bit] for bit in found))
     space = StateSpace(calls, calls.bounds, scenario, judge_facts="Minimality" in checked)
     search_bits = {bit: _translate_bit(bit, items[bit], checked) for bit in found}
-    run = BreadthFirstSearch.over(space, watch, checked, *search_bits.values())
-    run.check_initial_state()
+    search = BreadthFirstSearch.over(space, watch, checked, *search_bits.values())
+    search.check_initial_state()
     # a needless delay shows only when its state is expanded, one level later than a wrong step
     longest = max(len(witness.schedule) + (1 if bit == NEEDLESS_DELAY else 0) for bit, witness in found.items())
-    levels = run.levels()
-    while not run.is_decided and run.depth + 1 < longest and next(levels, None) is not None:
-        if run.states > max_states or watch.is_interrupted():
+    levels = search.levels()
+    while not search.is_decided and search.depth + 1 < longest and next(levels, None) is not None:
+        if search.states > max_states or watch.is_interrupted():
             break
-    for bit, own in search_bits.items():
-        if own in run.violations:
-            shorter = build_counterexample(run, own, property_name(items[bit]))
+    for bit, search_bit in search_bits.items():
+        if search_bit in search.violations:
+            shorter = build_counterexample(search, search_bit, property_name(items[bit]))
             if len(shorter.schedule) < len(found[bit].schedule):
                 found[bit] = shorter
     levels.close()
-    return run.is_decided or run.complete or (run.depth + 1 >= longest and watch.reason is None)
+    return search.is_decided or search.complete or (search.depth + 1 >= longest and watch.reason is None)
 
 
 def _find_counterexample(
@@ -156,11 +164,11 @@ def _find_counterexample(
     name = property_name(item)
     bit = _translate_bit(bit, item, (item,))
     space = StateSpace(calls, bounds, scenario, judge_facts=name == "Minimality")
-    run = BreadthFirstSearch.over(space, watch, (item,), bit)
-    run.check_initial_state()
+    search = BreadthFirstSearch.over(space, watch, (item,), bit)
+    search.check_initial_state()
     if scenario is not None:
-        run.run()
-    return build_counterexample(run, bit, name) if bit in run.violations else None
+        search.run()
+    return build_counterexample(search, bit, name) if bit in search.violations else None
 
 
 def explore_script(calls: ModelCalls, script: SendScript, watch: LimitMonitor) -> None:
@@ -205,6 +213,7 @@ def confirm_labels(closure: AnyClosure, watch: LimitMonitor) -> tuple[tuple[Labe
         else:
             _search_marks(closure.space, apparent_marks, watch)
         real = mark_indices(calls.marks)
+    # A coverage record has one byte for each mark. Clear the unconfirmed ones, and merge records that become equal.
     confirmed: dict[bytes, int] = {}
     for marks, count in closure_marks.items():
         real_marks = bytes(mark if place in real else 0 for place, mark in enumerate(marks))
@@ -262,6 +271,7 @@ def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Ite
     space = closure.space
     if not wanted():
         return
+    # Receipts: the cache has each call once, for a model state and a copy. Any pair that has these can be an example.
     keys = space.receive_cache.keys
     for key in keys[keys != 0].tolist():
         state, copy = (key >> 32) - 1, key & 0xFFFFFFFF  # see `pair_key`
@@ -271,6 +281,7 @@ def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Ite
         if marks & wanted():
             packets = _find_examples(space.packets.copy, space.packets.size, copy)
             yield from product(_find_examples(space.locals.model, space.locals.size, state), packets)
+    # Sends: those of every local state whose send steps were computed, to each destination set.
     for local in np.flatnonzero(space.locals.sends[: int(space.locals.size[0])] >= 0).tolist():
         process = int(space.pasts.owner[space.locals.past[local]])
         for choice, dests in enumerate(space.choices[process].tolist()):
@@ -286,5 +297,6 @@ def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Ite
 
 
 def _find_examples(column: Array, size: Array, value: int) -> list[int]:
+    """Return the first few entries of a table, which has `size[0]` entries, whose `column` has this value."""
     places: list[int] = np.flatnonzero(column[: int(size[0])] == value)[:MAX_EXAMPLES].tolist()
     return places

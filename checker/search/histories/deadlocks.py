@@ -1,4 +1,4 @@
-"""Kernels (compiled functions) that search for ways in which a message stays undelivered.
+"""Kernels with which the histories engine decides Delivery: they search for ways in which a message stays undelivered.
 
 They work on the tables `net` of all reachable nodes and parcels (`transmission_tables`). A *transmission* is a step
 that sends packets. A *node* (`net.nodes`) is a local state with the transmissions that it knows of, and a *parcel* is a
@@ -6,6 +6,13 @@ packet with its transmission. A node's *frontier* is the newest transmission tha
 
 A *deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a
 parcel that the others have transmitted, and a message is undelivered at a process that has not crashed.
+
+The engine has no global states, so `has_deadlock` tries to assemble one. Say that Q waits for an acknowledgement before
+it delivers P's message. The search starts from that node of Q, adds a node of P that knows of the message, and then one
+node for each other process. It backtracks when two chosen nodes cannot coexist, or one can receive a parcel of another.
+
+The candidates come from two kinds of linked list (see `tables`). `frontiers.coexisting[f]` is the first *cell* of the
+frontiers that can coexist with f. `frontiers.locals[f]` and `nodes.rest` link the nodes of f, as their numbers + 1.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -47,12 +54,12 @@ def may_stay_buffered(pasts: Pasts, sends: Sends, held: HeldLists, locals: Local
     """Return whether a process that holds a deliverable message has an internal step that delivers nothing."""
     for local in range(locals.size[0]):
         past = locals.past[local]
-        is_held = False
+        holds_deliverable = False
         item = locals.held[local]
         while item > 0:
-            is_held = is_held or is_deliverable(pasts, sends, past, held.event[item])
+            holds_deliverable = holds_deliverable or is_deliverable(pasts, sends, past, held.event[item])
             item = held.rest[item]
-        step = locals.internal[local] if is_held else -1
+        step = locals.internal[local] if holds_deliverable else -1
         while step >= 0:
             after = locals.past[steps.next[step]]
             if count_deliveries(pasts, after) == count_deliveries(pasts, past):
@@ -67,17 +74,18 @@ def has_idle_cycle(locals: LocalStates, steps: LocalSteps, ends: Bytes) -> bool:
 
     `ends` starts as zeros, and marks the local states from which all such steps end. Any left unmarked reach a cycle.
     """
-    left, before = len(ends), -1
-    while left != before:
-        before = left
+    unmarked, unmarked_before = len(ends), -1
+    while unmarked != unmarked_before:
+        unmarked_before = unmarked
         for local in range(len(ends) - 1, -1, -1):  # steps mostly lead to newer states, so few passes are needed
             step = locals.internal[local]
+            # Skip the alternatives that transmit, or that lead to a marked state. If none is left, mark this one.
             while step >= 0 and (steps.length[step] > 0 or ends[steps.next[step]] != 0):
                 step = steps.alternative[step]
             if step < 0 and ends[local] == 0:
                 ends[local] = 1
-                left -= 1
-    return left > 0
+                unmarked -= 1
+    return unmarked > 0
 
 
 @kernel
@@ -98,10 +106,10 @@ def can_receive(net: TransmissionTables, node: int, event: int, known_steps: Int
 def mark_quiescent(net: TransmissionTables, known_steps: IntMap, locals: LocalStates, quiescent: Bytes) -> None:
     """Mark the nodes that have no internal step and can receive none of the parcels that they know of."""
     for node in range(len(quiescent)):
-        moves = locals.internal[net.nodes.state[node]] >= 0
+        can_move = locals.internal[net.nodes.state[node]] >= 0
         for event in net.knowledge.newest[net.nodes.knowledge[node]]:
-            moves = moves or can_receive(net, node, event, known_steps)
-        quiescent[node] = not moves
+            can_move = can_move or can_receive(net, node, event, known_steps)
+        quiescent[node] = not can_move
 
 
 @kernel
@@ -112,15 +120,16 @@ def is_quiescent_with(
     frontiers, events = net.frontiers, net.events
     frontier = net.nodes.frontier[node]
     newest = frontiers.newest[frontier, frontiers.owner[frontier]]
+    # Each node adds the sends and the faults of its own process. Their totals must stay within the bound.
     sent, faults = events.sent[newest], net.knowledge.faults[net.nodes.knowledge[node]]
     for other in chosen[:count]:
-        there = net.nodes.frontier[other]
-        theirs = frontiers.newest[there, frontiers.owner[there]]
-        sent += events.sent[theirs]
+        other_frontier = net.nodes.frontier[other]
+        other_newest = frontiers.newest[other_frontier, frontiers.owner[other_frontier]]
+        sent += events.sent[other_newest]
         faults += net.knowledge.faults[net.nodes.knowledge[other]]
-        if not can_coexist(frontiers, events.previous, events.number, events.sent, frontier, there, max_sends):
+        if not can_coexist(frontiers, events.previous, events.number, events.sent, frontier, other_frontier, max_sends):
             return False
-        if can_receive(net, node, theirs, known_steps) or can_receive(net, other, newest, known_steps):
+        if can_receive(net, node, other_newest, known_steps) or can_receive(net, other, newest, known_steps):
             return False
     return sent <= max_sends and faults_allowed(faults, net.most_faults)
 
@@ -145,11 +154,12 @@ def extends_to_deadlock(net: TransmissionTables, search: DeadlockSearch, known_s
     """
     frontiers, nodes, chosen, cells = net.frontiers, net.nodes, search.chosen, search.cells
     one, other = nodes.frontier[chosen[0]], nodes.frontier[chosen[1]]
-    first = frontiers.coexisting[one if frontiers.length[one] < frontiers.length[other] else other]
+    first_cell = frontiers.coexisting[one if frontiers.length[one] < frontiers.length[other] else other]
     level, is_new = 2, True  # `is_new`: the level is entered from below, and not by backtracking
     while 2 <= level < len(chosen):
         process = lowest_unchosen(net, chosen, level)
-        cell = first if is_new else cells[level]
+        # Start at the head of the list, or after backtracking go on behind the node that led nowhere.
+        cell = first_cell if is_new else cells[level]
         node = -1 if is_new else nodes.rest[chosen[level]] - 1
         while node >= 0 or cell > 0:
             if node < 0:  # the nodes of one frontier are used up
@@ -179,6 +189,7 @@ def has_deadlock(net: TransmissionTables, space: SpaceTables, search: DeadlockSe
         chosen[0] = node
         past = locals.past[nodes.state[node]]
         owner, delivered = pasts.owner[past], pasts.own[past]
+        # A node knows of a missing message if its past has one for `owner` that is not among those `delivered`.
         knows_itself = not is_subset(pasts.known[past, owner], delivered)
         cell = net.frontiers.coexisting[nodes.frontier[node]]
         while cell > 0:

@@ -3,6 +3,10 @@
 The engine builds no global states. Its *closure* holds all local states and packets that are reached when each local
 state receives every packet with a compatible causal past. It covers every run, and is *exact* if everything in it also
 occurs in a run. *Light* pasts, which keep fewer details, are cheaper than *full* ones and are tried first.
+
+So a closure without a violation shows that the property holds within the bound, but a violation in it is only reported
+once a real run shows it (`confirmation`). If none does, the check starts again with full pasts. `explore_histories` is
+the entry point. It uses a `Closure`, or a `TransmissionClosure` if causal pasts do not tell which packets can arrive.
 """
 
 from __future__ import annotations
@@ -104,6 +108,7 @@ def count_distinct_pasts(space: StateSpace) -> int:
 
 
 def _has_single_copies(space: StateSpace) -> bool:
+    """Return whether no send event has two different packets to one destination. Packet 0, "none", is not counted."""
     size = int(space.packets.size[0])
     seen = np.zeros((int(space.sends.size[0]), space.processes), bool)
     seen[space.packets.event[1:size], space.packets.to[1:size]] = True
@@ -154,9 +159,10 @@ class HistoriesCheck:
                 raise UsageError(f"--symmetry does not apply: {reason}")
         self._confirm()
         all_real = all(found.witness is not None for found in self.confirmed.values())
-        # unconfirmed needless delays prevent a verdict on Delivery
-        delays = self._violated_bits(NEEDLESS_DELAY) and NEEDLESS_DELAY not in self.confirmed
-        return level == FULL or (all_real and not (delays and "Delivery" in self.bits)) or not self.closure.complete
+        # Needless delays prevent a verdict on Delivery, and full pasts may show that they are in no run.
+        has_unconfirmed_delays = self._violated_bits(NEEDLESS_DELAY) and NEEDLESS_DELAY not in self.confirmed
+        is_conclusive = all_real and not (has_unconfirmed_delays and "Delivery" in self.bits)
+        return level == FULL or is_conclusive or not self.closure.complete
 
     @property
     def makes_only_real_calls(self) -> bool:
@@ -208,6 +214,8 @@ class HistoriesCheck:
         found = {bit: c.witness for bit, c in self.confirmed.items() if c.witness is not None}
         at_send = self.bounds.self_addressed == "at-send"  # a send is then a delivery too, and counted twice
         exact = isinstance(self.closure, Closure) and self.closure.complete and self.is_exact
+        # In an exact closure without internal steps, the cost of a candidate is the length of its run (see
+        # `violations`). The cheapest were confirmed first, so nothing can be shorter.
         if not found or (exact and not at_send and not np.any(self.closure.space.locals.internal > 0)):
             return True
         items, is_shortest = self._violated_properties(), False
@@ -234,6 +242,7 @@ class HistoriesCheck:
         return self.closure.local_states + (count_distinct_pasts(self.closure.space) if left_out else 0)
 
     def _violated_bits(self, bits: int) -> list[int]:
+        """Return those bits of the mask `bits`, each as a mask, for which the closure has a violating step."""
         return [1 << i for i, count in enumerate(self.closure.violations.met.tolist()) if count and bits >> i & 1]
 
     def build_result(self, item: str | UserProperty) -> PropertyResult:
@@ -313,14 +322,14 @@ def explore_histories(
     if by_symmetry and (reason := explain_no_symmetry(calls, bounds)):
         raise UsageError(f"--symmetry does not apply: {reason}")
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
-    is_full = needs_transmissions(calls, bounds, scenario)
-    levels = (FULL,) if is_full else applicability.select_abstraction_levels(calls, checked)
+    by_transmissions = needs_transmissions(calls, bounds, scenario)
+    levels = (FULL,) if by_transmissions else applicability.select_abstraction_levels(calls, checked)
     if weight is not None and weight != FULL and levels == (FULL,):
         raise UsageError(f"{LEVEL_NAMES[weight]} pasts do not decide these properties; they need full pasts")
     with LimitMonitor(limits or Limits(), on_progress) as watch:
         check = HistoriesCheck(calls, bounds, checked, watch, by_symmetry, scenario, assume_symmetry)
-        for chosen in (weight,) if weight is not None else levels:
-            if check.try_level(chosen):
+        for level in (weight,) if weight is not None else levels:
+            if check.try_level(level):
                 break
         if check.failure is not None:
             raise check.failure if check.makes_only_real_calls else UnconfirmedCallError(check.failure)

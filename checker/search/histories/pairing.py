@@ -3,10 +3,15 @@
 A pair is *compatible* if both can occur in one run. A *frontier* is a process with the newest send that it knows of
 each process. *Light* pasts replace similar sends by one *representative*. `tables` describes the arrays.
 
-If the receiver already knows of the message, the packet is found through its send event. Usually that packet was
-indexed no later than the local state. With light pasts, or several states for one past, it may be indexed later (a
-*late* packet). If the receiver does not know of the message, its frontier must be able to coexist with the sender's
-frontier just before the send.
+Suppose that P has sent m to Q and R. A local state of R can meet the packet of m in two ways:
+- It *knows* of m, say from a later message of Q, and has not delivered it. The packet is then found through the send
+  event in R's own past (`pair_with_known`).
+- It does not know of m. Then its frontier must be able to coexist with P's frontier just before the send. `index` has
+  linked such frontiers, and lists the packets sent from each (`pair_with_unknown`).
+
+The closure grows in rounds, and each round pairs only what is new: `pair_locals` the new local states with all packets,
+and `pair_packets` the new packets with older local states. Those usually cannot know of a new packet's message. With
+light pasts, or several states for one past, they can: the packet is then *late*, and `pair_late` finds these pairs.
 
 On FIFO channels, `count_unknown_ahead` finds the pairs with a packet *ahead*: an earlier, undelivered one of the same
 channel. The packet's past lists the sends, and the receiver's past the deliveries, so this needs no global state.
@@ -92,6 +97,7 @@ def pair_with_late(index: Index, space: SpaceTables, buffer: PairBuffer, local: 
         representative = pasts.newest[past, process]
         while representative > 0:
             packet = events.late[representative, owner]
+            # The list has the newest packet first. `own` has the messages that the state has delivered.
             while packet >= first and not has_bit(pasts.own[past], packets.slot[packet]):
                 if is_known_to(events.previous, sends.number, pasts.newest, sends.past[packets.event[packet]], past):
                     add_pair(buffer, local, packet)
@@ -135,6 +141,7 @@ def pair_locals(
         if frontier > 0:  # a saturated state can meet no further message
             pair_with_unknown(index, space, symmetry, buffer, local, scratch)
         if buffer.size[0] > len(buffer.pairs):
+            # Withdraw the pairs of this state, so that the next batch lists them all, and none twice.
             buffer.size[0] = size
             return local
     return end
@@ -142,8 +149,10 @@ def pair_locals(
 
 @kernel
 def pair_late(index: Index, space: SpaceTables, buffer: PairBuffer, begin: int, end: int, first: int) -> int:
-    """Pair the local states `begin` to `end - 1` with the late packets from `first` on. Return the same as
-    `pair_locals`."""
+    """Pair the local states `begin` to `end - 1` with the late packets from `first` on.
+
+    Returns the same as `pair_locals`.
+    """
     for local in range(begin, end):
         if index.locals.frontier[local] == DROPPED:
             continue
@@ -188,12 +197,12 @@ def pair_packets(
         if sends.sender[event] == to:  # the sender knows of its own message
             continue
         past = sends.past[event]
-        from_here, _ = find_frontier(frontiers, pasts.owner[past], pasts.newest[past])
-        cell = frontiers.coexisting[from_here]
+        sender_frontier, _ = find_frontier(frontiers, pasts.owner[past], pasts.newest[past])
+        cell = frontiers.coexisting[sender_frontier]
         while cell > 0:
             frontier = index.cells.item[cell]
             if frontiers.owner[frontier] == to and not is_pruned(
-                symmetry, frontiers, frontier, from_here, event, sends, scratch
+                symmetry, frontiers, frontier, sender_frontier, event, sends, scratch
             ):
                 pair_with_older(index, buffer, frontier, before, packet)
             cell = index.cells.rest[cell]
@@ -223,7 +232,7 @@ def count_unknown_copies(index: Index, space: SpaceTables, answered: IntMap, loc
                     place = find_slot(answered.keys, pair_key(locals.model[local], packets.copy[ahead]))
                     if answered.keys[place] == 0:
                         unknown += 1
-                    elif answered.values[place] >= 0:
+                    elif answered.values[place] >= 0:  # the model accepts it
                         return BLOCKED
                 ahead = index.packets.rest_event[ahead]
         event = index.events.previous[event]

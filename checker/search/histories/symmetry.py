@@ -101,18 +101,19 @@ def hash_event(space: SpaceTables, symmetry: Symmetry, which: int, event: int) -
     """Hash an event under a permutation, from the hashes of the events that its abstracted past knows."""
     pasts, sends, codes, renaming = space.pasts, space.sends, symmetry.codes, symmetry.names[which]
     past, dests = sends.past[event], space.rules.dest_bits[sends.dests[event]]
-    code = mix(mix(np.uint64(21), renaming[sends.sender[event]]), permute_set(dests, renaming))
+    digest = mix(mix(np.uint64(21), renaming[sends.sender[event]]), permute_set(dests, renaming))
     earlier = previous_send(pasts, sends, event)
-    code = mix(code, codes[which, earlier] if earlier > 0 else np.uint64(0))
+    digest = mix(digest, codes[which, earlier] if earlier > 0 else np.uint64(0))
+    # Light pasts keep only the sender, the destinations and the previous send. Full ones add all that it knew.
     if sends.level[0] == LIGHT:
-        return code
+        return digest
     processes = len(renaming)
-    code = mix(code, hash_messages(pasts.own[past], processes, space.rules.per_process, renaming, np.uint64(22)))
+    digest = mix(digest, hash_messages(pasts.own[past], processes, space.rules.per_process, renaming, np.uint64(22)))
     for process in range(processes):
         newest = pasts.newest[past, process]
         if newest > 0 and process != sends.sender[event]:
-            code += mix(mix(np.uint64(23), renaming[process]), codes[which, newest])
-    return mix(np.uint64(26), code)
+            digest += mix(mix(np.uint64(23), renaming[process]), codes[which, newest])
+    return mix(np.uint64(26), digest)
 
 
 @kernel
@@ -160,15 +161,15 @@ def is_representative(symmetry: Symmetry, sends: Sends, owner: int, newest: Int3
     codes, names = symmetry.codes, symmetry.names
     if len(names) == 0:
         return True
-    if owner != 0:
+    if owner != 0:  # a permutation that makes the owner the first process has a smaller rank
         return False
     rank = rank_frontier(sends, names[0], owner, newest)
-    own = hash_frontier(codes, 0, names[0], owner, newest)
+    own_hash = hash_frontier(codes, 0, names[0], owner, newest)
     for which in range(1, len(names)):
-        other = rank_frontier(sends, names[which], owner, newest)
-        if other < rank:
+        other_rank = rank_frontier(sends, names[which], owner, newest)
+        if other_rank < rank:
             return False
-        if other == rank and hash_frontier(codes, which, names[which], owner, newest) < own:
+        if other_rank == rank and hash_frontier(codes, which, names[which], owner, newest) < own_hash:
             return False
     return True
 
@@ -199,16 +200,17 @@ def is_pruned(
     """
     if len(symmetry.names) == 0:
         return False
-    total = 0
+    # Write the frontier after the receipt into `scratch`: for each process, the newer of the two known sends.
+    known_sends = 0
     for process in range(len(scratch)):
         mine, theirs = frontiers.newest[frontier, process], frontiers.newest[other, process]
         if process == sends.sender[event]:
             theirs = sends.known_as[event]
         scratch[process] = theirs if sends.number[theirs] > sends.number[mine] else mine
-        total += sends.number[scratch[process]]
+        known_sends += sends.number[scratch[process]]
     owner = frontiers.owner[frontier]
     return (
-        total == symmetry.most_sends
+        known_sends == symmetry.most_sends
         and not is_representative(symmetry, sends, owner, scratch)
         and not is_in_sample(symmetry, owner, scratch)
     )
@@ -218,12 +220,12 @@ def is_pruned(
 def orbit_size(symmetry: Symmetry, owner: int, newest: Int32s) -> int:
     """Return the number of frontiers in this frontier's orbit, itself included."""
     names, codes = symmetry.names, symmetry.codes
-    same = 0
-    own = hash_frontier(codes, 0, names[0], owner, newest)
+    fixing_permutations = 0
+    own_hash = hash_frontier(codes, 0, names[0], owner, newest)
     for which in range(len(names)):
-        if hash_frontier(codes, which, names[which], owner, newest) == own:
-            same += 1
-    return len(names) // same  # the orbit-stabiliser theorem
+        if hash_frontier(codes, which, names[which], owner, newest) == own_hash:
+            fixing_permutations += 1
+    return len(names) // fixing_permutations  # the orbit-stabiliser theorem
 
 
 @kernel
@@ -337,25 +339,26 @@ def checksum_receipts(
     pasts, sends, packets = space.pasts, space.sends, space.packets
     check_only = 0
     newest = checksums.newest
-    last = -1  # the pairs of one local state are mostly adjacent, so its hashes are computed once
+    hashed_local = -1  # the pairs of one local state are mostly adjacent, so its hashes are computed once
     for index in range(len(pairs)):
         local, packet = pairs[index, 0], pairs[index, 1]
         past, event = space.locals.past[local], sends.known_as[packets.event[packet]]
         owner = pasts.owner[past]
-        total = 0
+        known_sends = 0
         for process in range(len(newest)):
             newest[process] = sends.known_as[newest_known_send(pasts, sends, packets, past, packet, process)]
-            total += sends.number[newest[process]]
+            known_sends += sends.number[newest[process]]
+        # Receipts that lead to a state that can still send are never reduced, so they always count.
         is_sampled = True
-        if total == symmetry.most_sends:
+        if known_sends == symmetry.most_sends:
             if not is_representative(symmetry, sends, owner, newest):
                 check_only += 1
             is_sampled = hash_orbit(symmetry, owner, newest) % np.uint64(checksums.one_in) == np.uint64(0)
             if not is_sampled and symmetry.one_in != EVERY_ORBIT:
                 continue
-        if local != last:
+        if local != hashed_local:
             hash_local(checksums, symmetry, pasts, space.rules.per_process, past)
-            last = local
+            hashed_local = local
         outcome = hash_outcome(results[index], space.steps)
         for place in range(len(checksums.which)):
             code = mix(checksums.codes[place], symmetry.codes[checksums.which[place], event])

@@ -7,6 +7,9 @@ causal past, so a past does not show whether it was sent or received. This closu
 - a *parcel* is a packet plus the transmission (`net.events`) that produced it;
 - a *frontier* is a process with the newest transmission that it knows of each process. Two frontiers are *linked* if
   they can coexist in a run. A node is offered the parcels that it knows of, and those sent from linked frontiers.
+
+For example, Q acknowledges two messages of P with equal packets. These are one packet of the model, but two parcels, so
+a node of P can tell that it has received one and still awaits the other. `run` has the main loop.
 """
 
 from __future__ import annotations
@@ -70,6 +73,7 @@ class TransmissionClosure:
         self.pairs = self.rounds = 0
         self._indexed = {"events": 1, "nodes": 0, "parcels": 1}
         for process, state in enumerate(self.starts):
+            # Entry `process` is the next free one: with its owner set, it is the empty knowledge of that process.
             self.net.knowledge.owner[process] = process
             intern_node(self.net.nodes, state, intern_knowledge(self.net.knowledge), 0, 0)
         record_initial(self.violations, self.space.locals, self.space.processes)
@@ -77,6 +81,7 @@ class TransmissionClosure:
     def run(self) -> None:
         """Run rounds until nothing new appears or a limit is reached."""
         while not self._must_stop():
+            # A step other than a send has transmitted, so frontiers that know all sends together can exchange packets.
             if self.net.has_others[0] and self.max_sends < self.space.bounds.sends:
                 self._restart(self.space.bounds.sends)
             events, nodes, parcels = (self._take_pending(name) for name in ("events", "nodes", "parcels"))
@@ -109,11 +114,13 @@ class TransmissionClosure:
         return self.watch.must_stop(*sizes, self.rounds, "histories")
 
     def _take_pending(self, name: str) -> Span:
+        """Return the entries of the table `name` that were added since the last call."""
         begin, end = self._indexed[name], int(getattr(self.net, name).size[0])
         self._indexed[name] = end
         return Span(begin, end)
 
     def _index_range(self, index_kernel: Any, begin: int, end: int) -> None:
+        """Let a kernel index the entries `begin` to `end - 1`. It stops when it lacks room, and is then given more."""
         while begin < end:
             net = self.net
             extra = end - begin
@@ -125,32 +132,34 @@ class TransmissionClosure:
     def _take_own_steps(self, begin: int, end: int) -> bool:
         """Take the sends, internal steps and crashes of the nodes `begin` to `end - 1`; False if interrupted."""
         space, nodes = self.space, self.net.nodes
-        own = np.arange(begin, end, dtype=np.int32)
+        new_nodes = np.arange(begin, end, dtype=np.int32)
         states = nodes.state[begin:end]
-        total = self.net.frontiers.total[nodes.frontier[begin:end]]
-        senders = own[(total < space.bounds.sends) & (space.locals.sent[states] < space.per_process)]
-        others = own if space.system.has_internal or space.system.crashes else own[:0]
-        pairs = np.zeros((0, 2), np.int32)
-        if not self._compute_local_steps(pairs, np.unique(nodes.state[senders]), np.unique(nodes.state[others])):
+        known_sends = self.net.frontiers.total[nodes.frontier[begin:end]]
+        senders = new_nodes[(known_sends < space.bounds.sends) & (space.locals.sent[states] < space.per_process)]
+        # `others` are the nodes whose internal steps and crashes are taken.
+        others = new_nodes if space.system.has_internal or space.system.crashes else new_nodes[:0]
+        no_pairs = np.zeros((0, 2), np.int32)
+        if not self._compute_local_steps(no_pairs, np.unique(nodes.state[senders]), np.unique(nodes.state[others])):
             return False
         width = space.choices.shape[1]
-        for chosen in _split_batches(senders, BATCH_SIZE // width):
-            self._reserve(len(chosen) * width)
-            take_sends(self.net, space.kernel_tables, self.violations, chosen)
+        for batch in _split_batches(senders, BATCH_SIZE // width):
+            self._reserve(len(batch) * width)
+            take_sends(self.net, space.kernel_tables, self.violations, batch)
         for take in (take_internals, take_crashes) if space.system.crashes else (take_internals,):
-            for chosen in _split_batches(others, BATCH_SIZE):
-                self._reserve(len(chosen))
-                take(self.net, space.kernel_tables, self.violations, chosen)
+            for batch in _split_batches(others, BATCH_SIZE):
+                self._reserve(len(batch))
+                take(self.net, space.kernel_tables, self.violations, batch)
         return True
 
     def _process_pairs(self, nodes: Span, parcels: Span) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
         sends, (first, end) = self.space.bounds.sends, nodes
-        new_nodes = iter_pair_batches(self, lambda i: int(pair_nodes(self.net, self.buffer, i, end, sends)), *nodes)
-        new_parcels = iter_pair_batches(
+        # New nodes meet all parcels, and new parcels only the nodes before `first`, so that no pair is listed twice.
+        of_new_nodes = iter_pair_batches(self, lambda i: int(pair_nodes(self.net, self.buffer, i, end, sends)), *nodes)
+        of_new_parcels = iter_pair_batches(
             self, lambda i: int(pair_parcels(self.net, self.buffer, i, parcels.end, first, sends)), *parcels
         )
-        return all(map(self._receive, new_nodes)) and all(map(self._receive, new_parcels))
+        return all(map(self._receive, of_new_nodes)) and all(map(self._receive, of_new_parcels))
 
     def _receive(self, pairs: Array) -> bool:
         """Compute the receipts of these (node, parcel) pairs; return False if stopped."""
@@ -195,6 +204,7 @@ class TransmissionClosure:
         """Reserve capacity for the results of `steps` steps with all their alternatives."""
         model, net = self.space.model, self.net
         steps *= model.max_alternatives
+        # On an ordered channel a receipt may lose parcels ahead of it. Each loss makes a new knowledge and a new list.
         lost = self.space.system.losses if self.space.system.queued else 0
         longest = self.rounds + lost + 2  # a process receives at most one parcel in each round
         received = steps * (1 + lost) * longest
@@ -214,6 +224,7 @@ class TransmissionClosure:
             return np.array([len(items)], np.int64)
 
         none = np.zeros(0, np.int32)
+        # Receipts, sends and internal steps, each list with its count. No joint steps or global states are needed.
         missing = MissingSteps(
             pairs.copy(), count(pairs), senders.copy(), count(senders), others.copy(), count(others),
             np.zeros((0, space.processes), np.int32), count(none), none, count(none), count(none),

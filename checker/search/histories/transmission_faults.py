@@ -6,6 +6,12 @@ is a packet with its transmission. `transmission_tables` describes the tables `n
 
 Each fault is charged to one process: a crash or restart to its process, a duplicate or loss to the packet's receiver. A
 transmission records the faults of its process so far, so the faults in a past can be added up like its sends.
+
+The four counts are packed into one integer, so that `2 * LOSS + CRASH` means two losses and a crash. A loss is no step
+of its own here. If P has transmitted x and then y on a FIFO channel, Q may receive y at once, and is charged for losing
+x (`lose_parcels_ahead`). The parcels *ahead* of y are the earlier ones of its channel that Q has not received.
+
+`known` is the number of a knowledge, `event` that of a transmission, and `known_steps` the cache of computed receipts.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -57,8 +63,8 @@ def drop_excess_faults(net: TransmissionTables, pairs: Int32s) -> int:
     for place in range(len(pairs)):
         node, parcel = pairs[place, 0], pairs[place, 1]
         known = net.nodes.knowledge[node]
-        again = DUPLICATE if has_received(net.received, net.knowledge.received[known], parcel) else 0
-        if faults_allowed(count_faults(net, known, parcel) + again, net.most_faults):
+        duplicate_fault = DUPLICATE if has_received(net.received, net.knowledge.received[known], parcel) else 0
+        if faults_allowed(count_faults(net, known, parcel) + duplicate_fault, net.most_faults):
             pairs[kept, 0], pairs[kept, 1] = node, parcel
             kept += 1
     return kept
@@ -81,6 +87,7 @@ def newest_unreceived(net: TransmissionTables, known: int, event: int, end: int)
     found = 0
     while event > 0 and found == 0:
         parcel = net.events.first[event]
+        # The parcels of one transmission are consecutive, so the last match is the newest.
         while parcel > 0 and parcel < end and parcels.transmission[parcel] == event:
             is_addressed = parcels.to[parcel] == knowledge.owner[known]
             if is_addressed and not has_received(net.received, knowledge.received[known], parcel):
@@ -116,6 +123,7 @@ def count_unknown_parcels(net: TransmissionTables, pairs: Int32s, known_steps: I
         ahead = newest_unreceived(net, known, net.parcels.transmission[parcel], parcel)
         while ahead > 0 and counts[index] != BLOCKED:
             place = find_slot(known_steps.keys, pair_key(net.nodes.state[node], net.parcels.packet[ahead]))
+            # A parcel ahead must be lost under FIFO_DELIVERY, or if the model is known to accept that parcel.
             if net.channel == FIFO_DELIVERY or (known_steps.keys[place] != 0 and known_steps.values[place] >= 0):
                 faults += LOSS
                 if not faults_allowed(faults, net.most_faults):

@@ -4,8 +4,13 @@ A *transmission* is a step that sends packets. A *node* (`net.nodes`) is a local
 knows of, and a *parcel* is a packet with its transmission. A *frontier* is a process with the newest transmission that
 it knows of each process. `cells` store linked lists; `transmission_tables` describes the tables `net`.
 
-A parcel is indexed no later than any node that knows of its transmission. So a new parcel needs pairing only with older
-nodes that do not know of it.
+A node of Q can meet a parcel of P in two ways. Either it has heard of the parcel's transmission and not yet received
+the parcel (`pair_with_known`). Or it has not heard of it, and its frontier can coexist with the one that P had just
+before transmitting. So each frontier lists its nodes, the parcels sent from it, and the frontiers that can coexist.
+
+Each round of `TransmissionClosure` indexes what is new (`index_*`). It then pairs the new nodes with all parcels
+(`pair_nodes`), and the new parcels with the older nodes (`pair_parcels`). A parcel is indexed no later than any node
+that knows of its transmission, so the older nodes can meet it only in the second way.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -32,7 +37,11 @@ def frontier_after(net: TransmissionTables, event: int) -> int:
 
 @kernel
 def intern_frontier(net: TransmissionTables, known: int, origin: int, received: int, max_sends: int) -> int:
-    """Return the frontier of the knowledge `known`, indexing it if it is new; -1 if cells may run out."""
+    """Return the frontier of the knowledge `known`, indexing it if it is new; -1 if cells may run out.
+
+    It was reached by a step from the frontier `origin`, which received the transmission `received` (0: none). These two
+    only shorten the search for coexisting frontiers; see `link_coexisting`.
+    """
     frontiers, events = net.frontiers, net.events
     owner, newest = net.knowledge.owner[known], net.knowledge.newest[known]
     frontier, hash = find_frontier(frontiers, owner, newest)
@@ -166,7 +175,7 @@ def pair_parcels(net: TransmissionTables, buffer: PairBuffer, begin: int, end: i
             if frontiers.owner[frontier] == net.parcels.to[parcel] and within_send_bound(
                 net, frontier, event, max_sends
             ):
-                node = frontiers.locals[frontier] - 1
+                node = frontiers.locals[frontier] - 1  # these lists store numbers + 1, since 0 ends a list
                 while node >= 0:
                     if node < before:
                         add_pair(buffer, node, parcel)

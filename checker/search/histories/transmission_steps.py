@@ -3,6 +3,13 @@
 A *transmission* is a step that sends packets. A process's *knowledge* is the newest transmission that it knows of each
 process (its *frontier*), the packets that it has received, and its faults. A *node* (`net.nodes`) is a local state with
 its knowledge, and a *parcel* is a packet with its transmission. `transmission_tables` describes the tables `net`.
+
+`take_step` is the centre. Say that a node of Q receives a parcel of P, and answers with an acknowledgement. Q learns
+all transmissions that P knew (`learn_receipt`). Its answer is a new transmission with one parcel
+(`intern_transmission`). Q's next local state, with the knowledge of both, is the next node (`intern_node`).
+
+To *intern* a value is to look it up in its table's hash index and add it if it is new, so equal values get equal
+numbers. `known` is the number of a knowledge, and `event` that of a transmission.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -72,17 +79,17 @@ def insert_received(received: HeldLists, items: int, parcel: int) -> int:
     while rest > 0 and received.event[rest] > parcel:
         rest = received.rest[rest]
     result = intern_held(received, parcel, rest)
-    last = parcel
+    front = parcel
     while True:
-        following = 0
+        next_larger = 0
         item = items
-        while item > 0 and received.event[item] > last:
-            following = received.event[item]
+        while item > 0 and received.event[item] > front:
+            next_larger = received.event[item]
             item = received.rest[item]
-        if following == 0:
+        if next_larger == 0:
             return result
-        result = intern_held(received, following, result)
-        last = following
+        result = intern_held(received, next_larger, result)
+        front = next_larger
 
 
 @kernel
@@ -164,6 +171,8 @@ def intern_transmission(
     events.hash[new] = hash
     events.table[slot] = new + 1
     events.size[0] = new + 1
+    # A process that repeats a transmitting step more often than faults explain may do so for ever. The search then
+    # stops, since every repetition would be a new transmission.
     repeats = 0
     while previous > 0:
         if events.step[previous] == step:
@@ -171,6 +180,7 @@ def intern_transmission(
         previous = events.previous[previous]
     if repeats > net.most_repeats:
         net.endless[0] = 1
+    # One parcel for each packet of the step.
     for item in range(steps.first[step], steps.first[step] + steps.length[step]):
         packet = space.local_packets.items[item]
         parcel = parcels.size[0]
@@ -185,8 +195,10 @@ def intern_transmission(
 
 @kernel
 def intern_node(nodes: Nodes, state: int, known: int, origin: int, received: int) -> int:
-    """Return the number of a node, adding it if it is new. `origin` is the frontier before the step that leads to it,
-    and `received` the transmission received in that step."""
+    """Return the number of a node, adding it if it is new.
+
+    `origin` is the frontier before the step that leads to it, and `received` the transmission received in that step.
+    """
     hash = mix(mix(np.uint64(33), state), known)
     mask = np.uint64(len(nodes.table) - 1)
     slot = hash & mask
@@ -234,14 +246,14 @@ def take_step(
     steps, origin = space.steps, net.nodes.frontier[node]
     if step == WAITS_NEEDLESSLY:
         record_violation(violations, NEEDLESS_DELAY, count_sends(net, known, parcel), node, parcel, -1)
-    if step < 0:
+    if step < 0:  # the model has no such step, or makes the packet wait
         return
     received = net.parcels.transmission[parcel]
     if parcel > 0:
         known = learn_receipt(net, known, parcel)
     while step >= 0:
         after = known
-        if is_send or steps.length[step] > 0:
+        if is_send or steps.length[step] > 0:  # `length` counts the packets of the step
             event = intern_transmission(net, space, known, step, is_send, origin, received)
             after = learn_transmission(net, known, event)
             if not is_send:
@@ -260,6 +272,7 @@ def reaches_all(space: SpaceTables, step: int) -> bool:
     past = space.locals.past[steps.next[step]]
     owner = pasts.owner[past]
     event = pasts.newest[past, owner]
+    # Start with one bit for each destination, and clear those that get the message.
     missed = rules.dest_bits[space.sends.dests[event]]
     if rules.takes_own:
         missed &= ~(np.uint64(1) << np.uint64(owner))
@@ -279,6 +292,7 @@ def take_sends(net: TransmissionTables, space: SpaceTables, violations: Violatio
         state = net.nodes.state[node]
         past, sent = locals.past[state], locals.sent[state]
         owner = pasts.owner[past]
+        # The scenario says which messages must be delivered before this send, and to which destinations it goes.
         if is_scripted and not is_subset(script.after[owner, sent], pasts.own[past]):
             continue
         for choice in range(space.system.width):

@@ -5,6 +5,12 @@
   that it has received, and the numbers of its own faults.
 - A *node* is a local state together with its process's knowledge.
 - A *parcel* is a packet together with the transmission that produced it.
+
+They are used where causal pasts do not show which packets are in transit: an acknowledgement, for example, is in no
+causal past, but it is a parcel here. `transmission_closure` describes the search.
+
+Each field is a column, with one row for each entry, and entries refer to each other by their row numbers. "(n)" marks a
+column with a value for each process. `size[0]` is the number of entries, and `hash` and `table` are a hash index.
 """
 
 from __future__ import annotations
@@ -121,13 +127,14 @@ def new_transmission_tables(system: SystemConfig) -> TransmissionTables:
     n = system.processes
     return TransmissionTables(
         Knowledge(ints(), ints(n), ints(), np.zeros(capacity, np.int64), hashes(), table(), size(0)),
+        # All fields of `Transmissions` but the last three are columns of integers.
         Transmissions._make([*(ints() for _ in Transmissions._fields[:-3]), hashes(), table(), size(1)]),
         Nodes(ints(), ints(), ints(), ints(), ints(), ints(), hashes(), table(), size(0)),
         Parcels(ints(), ints(), ints(), ints(), size(1)),
         HeldLists(ints(), ints(), hashes(), table(), size(1)),
         Frontiers(ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), hashes(), table(), size(1)),
         Cells(ints(), ints(), size(1)),
-        size(0), size(0), size(0),
+        size(0), size(0), size(0),  # the three flags
         system.channel,
         system.duplicates * DUPLICATE + system.losses * LOSS + system.crashes * CRASH + system.restarts * RESTART,
         system.duplicates + system.restarts,

@@ -1,5 +1,9 @@
 """Kernels that record the violating steps of single processes, and the step that first led to each local state.
 
+The histories engine keeps no runs, so a violating step is only a *candidate*, for which `confirmation` must find a real
+run. A step's `flags` have one *bit* for each property that it violates. The step that first led to a local state (its
+*origin*) is recorded in the same pass, because it helps `index` to find the states that can coexist with that one.
+
 Each violation has a *cost*, and the cheapest ones are stored for each property bit. With full pasts the cost is the
 number of sends and deliveries in the causal past. That is the length of the shortest run to the violation, unless the
 model has internal events or a sender takes its own copy within the send. With abstracted pasts the cost is the number
@@ -96,6 +100,7 @@ def count_past_events(space: SpaceTables, past: int, packet: int) -> int:
         newest = newest_known_send(pasts, sends, space.packets, past, packet, process)
         total += sends.number[newest]
         if sends.level[0] == FULL:
+            # Of another process, the past knows the deliveries before its newest known send.
             if process == owner:
                 total += count_deliveries(pasts, past)
             elif newest > 0:
@@ -145,7 +150,7 @@ def record_steps(
     The step starts in `local`. `packet` is the packet that it receives, SEND_STEP or INTERNAL_STEP.
     """
     steps, locals = space.steps, space.locals
-    received = max(packet, 0)
+    received = max(packet, 0)  # packet 0 means none
     while step >= 0:
         after = steps.next[step]
         if after >= first_new:
@@ -209,6 +214,7 @@ def any_unjustified_wait(space: SpaceTables, pairs: Int32s, results: Int64s) -> 
         if results[index] < 0:
             local, packet = pairs[index, 0], pairs[index, 1]
             past, before = space.locals.past[local], space.sends.past[space.packets.event[packet]]
+            # `known[before, p]` has the messages to p in the past of the send, and `own` the deliveries.
             if is_subset(pasts.known[before, pasts.owner[past]], pasts.own[past]):
                 return True
     return False
