@@ -2,6 +2,10 @@
 
 A block is cut into *parts*, each with buffers of its own. The cuts depend only on the size of the block, and the parts
 are read in their order. So neither the number of threads nor their timing can change a result.
+
+To *expand* a state is to compute its successors. That needs the *local steps* of its processes: the model's reactions,
+which are computed on first use. If one is *missing*, the part lists it, and the state *waits* to be expanded again. So
+a search calls `expand_parts`, then `store_and_compute`, and repeats both for the states of `list_waiting`.
 """
 
 from __future__ import annotations
@@ -46,6 +50,7 @@ class BlockBuffers:
     def __init__(self, search: Search, count: int, rows: int) -> None:
         space, n, width = search.space, search.space.processes, len(search.initial)
         self.count, self.rows, self.fanout, self.width = count, rows, search.max_successors, width
+        # Each array has one slice for each part. `self.successors` views the same memory as a single table.
         capacity, pairs = rows * self.fanout, rows * space.max_missing_pairs(self.fanout)
         self.starts = capacity * np.arange(count, dtype=np.int64)
         vectors, hashes = _sparse_zeros((count, capacity, width)), _sparse_zeros((count, capacity), np.uint64)
@@ -53,10 +58,12 @@ class BlockBuffers:
         columns = (array.reshape(-1, *array.shape[2:]) for array in (vectors, hashes, parents, actions))
         self.successors = Successors._make((*columns, np.zeros(1, np.int64)))
         self.claims = _sparse_zeros((2, count * capacity))
+        # The five lists of `MissingSteps`, in the order of its fields: pairs, locals, others, joints and rows.
         lists = [_sparse_zeros((count, *shape)) for shape in ((pairs, 2), (rows * n,), (rows * n,), (rows, n), (rows,))]
         self._counters = np.zeros((count, COUNTERS + PADDING // 8), np.int64)
         self.parts: list[ThreadBuffers] = []
         for part in range(count):
+            # Kernels update counters in place, so each is an array of one element. Each list is followed by its count.
             size, mask, length, *counts = self._counters[part, :COUNTERS, None]
             missing = [array for own, used in zip(lists, counts, strict=True) for array in (own[part], used)]
             padded = space.max_packets + PADDING
@@ -104,13 +111,14 @@ class BlockSearch(Search):
 
     def expand_parts(self, even: Array, odd: Array, numbers: Array) -> list[ThreadBuffers]:
         """Expand the states with these numbers, except those with missing local steps; return the parts."""
-        count = max(2, -(-len(numbers) // PART_SIZE))
+        count = max(2, -(-len(numbers) // PART_SIZE))  # -(-a // b) divides and rounds up
         rows, old = -(-len(numbers) // count), self.buffers
         if old.count < count or old.rows < rows or old.fanout < self.max_successors or old.width != len(self.initial):
             self.buffers = BlockBuffers(self, max(count, old.count), min(2 * rows, PART_SIZE))
         self.space.caller.before_fork = self.threads.close
-        self.buffers.clear(sum(self.violations))
-        parts, cuts = self.buffers.parts[:count], [len(numbers) * part // count for part in range(count + 1)]
+        self.buffers.clear(sum(self.violations))  # the keys are single bits, so their sum is their union
+        parts = self.buffers.parts[:count]
+        cuts = [len(numbers) * part // count for part in range(count + 1)]
         tasks = [partial(self.expand_part, even, odd, numbers[cuts[i] : cuts[i + 1]], i) for i in range(count)]
         self._is_parallel = len(numbers) >= MIN_PARALLEL_STATES
         self.threads.run([tasks], count if self._is_parallel else 1)
@@ -150,6 +158,7 @@ def list_waiting(parts: list[ThreadBuffers]) -> Array:
 def concatenate_missing(lists: list[MissingSteps]) -> MissingSteps:
     """Return the missing local steps of several parts as one batch."""
     fields: list[Array] = []
+    # The fields alternate between a list and its count. The last is the required length of state vectors.
     for field in range(0, len(MissingSteps._fields) - 1, 2):
         items = np.concatenate([missing[field][: missing[field + 1][0]] for missing in lists])
         fields += items, np.array([len(items)], np.int64)

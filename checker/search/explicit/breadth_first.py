@@ -47,17 +47,26 @@ MAX_EXPECTED_GROWTH = 3
 
 
 class Insertion:
-    """Inserts the successors in `buffers` into the two `halves` of a level, each with `shards` tasks at a time."""
+    """Inserts the successors in `buffers` into the two `halves` of a level, each with `shards` tasks at a time.
+
+    A *shard* is a range of a half's hash index that only one task writes, so no locks are needed. Each task first
+    *claims* slots for the new states of its shard. One extra shard then takes the successors that were *deferred*,
+    because their probing ran past the end of a shard. Last, the claimed states are copied into the half; see `visited`.
+    """
 
     def __init__(self, halves: list[StateStore], buffers: BlockBuffers, parts: int, shards: int) -> None:
         self._halves, self._buffers, self._shards = halves, buffers, shards
         self._starts, self._sizes = buffers.starts[:parts], buffers.sizes[:parts]
         self.successors = int(self._sizes.sum())
         self._counts = np.zeros((2, shards + 1, parts), np.int64)
+        """For each half, shard and part of the block: the number of new states."""
         self._deferred = np.zeros((2, shards + 1), np.int64)
 
     def list_phases(self) -> list[Phase]:
-        """Return the tasks. The states count as stored when the last has run."""
+        """Return the phases, which run one after another; the tasks of one phase may run at the same time.
+
+        The states count as stored when the last has run.
+        """
         shards = [(half, shard) for shard in range(self._shards) for half in (0, 1)]
         return [
             [self._reserve_rows],
@@ -82,6 +91,7 @@ class Insertion:
             )
 
     def _store(self, half: int, task: int) -> None:
+        """Store the new states of one range of parts. They are numbered after those of all earlier parts."""
         begin, end = (len(self._sizes) * cut // self._shards for cut in (task, task + 1))
         rows = self._halves[half]
         first = int(rows.size[0] + self._counts[half, :, :begin].sum())
@@ -116,6 +126,7 @@ class BreadthFirstSearch(BlockSearch):
         Later levels overwrite the arrays.
         """
         self.parents: list[list[tuple[Array, Array]]] = []
+        """In a graded search, for each depth and half: the parent of each state, and the action that led to it."""
         self.begin = [0, 0]
         self._recyclers = StoreRecycler(), StoreRecycler()
         self.level = [self.new_store(0), self.new_store(0)]
@@ -192,15 +203,18 @@ class BreadthFirstSearch(BlockSearch):
     def _expand_large_level(self, numbers: Array) -> bool:
         """Like `_expand_level`, but compute the missing steps of each block while the next is stored."""
         level, waiting = len(numbers), numbers[:0]
+        # For each block whose model calls are under way: its missing steps, and its batches of receipts and of sends.
         requests: deque[tuple[MissingSteps, tuple[CallBatch, CallBatch]]] = deque()
 
         def complete_oldest() -> bool:
+            """Build the steps of the oldest request, so that its states can be expanded; False if interrupted."""
             nonlocal waiting
             missing, batches = requests.popleft()
             waiting = np.concatenate([waiting, missing.rows])
             return self.space.finish_calls(batches, self.watch.is_interrupted) and self.compute_missing(missing)
 
         def request(parts: list[ThreadBuffers]) -> bool:
+            """Let the workers begin this block's calls, and complete the older request; False if interrupted."""
             missing, has_older = concatenate_missing([part.missing for part in parts]), bool(requests)
             if len(missing.rows):
                 requests.append((missing, self.space.begin_calls(missing)))
@@ -281,8 +295,8 @@ class BreadthFirstSearch(BlockSearch):
             return actions
         if self.space.graded:
             for halves in reversed(self.parents[1 : depth + 1]):
-                parents, first_actions = halves[number & 1]
-                actions.append(int(first_actions[number >> 1]))
+                parents, actions_from_parents = halves[number & 1]
+                actions.append(int(actions_from_parents[number >> 1]))
                 number = int(parents[number >> 1])
         else:
             while (parent := int(self.level[number & 1].parent[number >> 1])) >= 0:

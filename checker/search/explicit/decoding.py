@@ -1,9 +1,16 @@
 """Decodes the search's integers into Python values, for counterexamples and for properties written in Python.
 
-A `row` is a state vector (see `state_vectors`). A transition is an *action*, which has a *place* and an
-*alternative* (see `actions`).
+The kernels know states, pasts and packets only by their numbers in `tables`. The first half of `Decoder` turns such a
+number back into its value. The second half (from `decode_path`) turns the transitions of a run into events, such as
+"process 2 receives 1.1", which the reference semantics can replay.
+
+A `row` is a state vector (see `state_vectors`). A transition is an *action*: the number `place * MAX_ALTERNATIVES +
+alternative`. The *place* says what happens, and the *alternative* which of the model's possible reactions is taken.
+Places are numbered in this order: sends, internal steps, the joint step, crashes, restarts, and then the receipt,
+duplication and loss of each packet in transit (see `actions`).
 
 A *slot* is a message's bit in a mask, a *timeline* the list of one process's events, and a *signal* a control packet.
+Processes count from 0 in the tables, and from 1 in the decoded values.
 """
 
 from __future__ import annotations
@@ -59,6 +66,7 @@ class Decoder:
         self._pasts: dict[int, Past] = {}
         self._sent: dict[int, Sent] = {}
         self._deliveries: list[tuple[Message, ...]] = [()]
+        """This and the next: for each timeline so far, `delivery_sequence` and `simultaneous_deliveries`."""
         self._simultaneous: list[frozenset[int]] = [frozenset()]
         self._delivered: dict[int, list[Message]] = {}
 
@@ -80,6 +88,8 @@ class Decoder:
             owner = int(pasts.owner[number])
             sent: set[Sent] = set()
             delivered = {(self._message_id(slot), owner + 1) for slot in list_slots(pasts.own[number])}
+            # The table has only the newest known send of each process. The past before that send has the deliveries
+            # of that process, and leads on to its earlier sends.
             for process, newest in enumerate(pasts.newest[number].tolist()):
                 if newest and process != owner:
                     before = pasts.own[sends.past[newest]]
@@ -103,23 +113,25 @@ class Decoder:
 
     def delivery_sequence(self, timeline: int) -> tuple[Message, ...]:
         """Return the messages delivered in a timeline, in order; requires `StateSpace.track_delivery_order`."""
-        timelines, known = self.space.timelines, self._deliveries
-        for new in range(len(known), timeline + 1):
-            sequence, joined = known[timelines.earlier[new]], self._simultaneous[timelines.earlier[new]]
+        timelines, sequences = self.space.timelines, self._deliveries
+        # A timeline is an older one plus one event, so each sequence extends one that is already decoded.
+        for new in range(len(sequences), timeline + 1):
+            sequence, simultaneous = sequences[timelines.earlier[new]], self._simultaneous[timelines.earlier[new]]
             if timelines.depends[new] == SIMULTANEOUS and not self.space.calls.model.semantic:
+                # Messages that are delivered atomically have no order of their own: list them in causal order.
                 group = [new]
                 while timelines.depends[group[-1]] == SIMULTANEOUS:
                     group.append(int(timelines.earlier[group[-1]]))
                 ordered = in_causal_order(self.decode_send(int(timelines.event[entry])) for entry in group)
-                joined |= {len(sequence)}
-                sequence = (*known[timelines.earlier[group[-1]]], *(sent.message for sent in ordered))
+                simultaneous |= {len(sequence)}
+                sequence = (*sequences[timelines.earlier[group[-1]]], *(sent.message for sent in ordered))
             elif event := int(timelines.event[new]):
                 message = self.decode_send(event).message
                 if timelines.delivery[new] or (self.space.rules.takes_own and message.sender in message.dests):
                     sequence += (message,)
-            known.append(sequence)
-            self._simultaneous.append(joined)
-        return known[timeline]
+            sequences.append(sequence)
+            self._simultaneous.append(simultaneous)
+        return sequences[timeline]
 
     def simultaneous_deliveries(self, timeline: int) -> frozenset[int]:
         """Return the indices in `delivery_sequence` of the messages delivered atomically with the one before."""
@@ -202,9 +214,12 @@ class Decoder:
         if removed is not None:
             del order[removed]
         if isinstance(event, FaultEvent) and event.kind == "crash":
+            # The crash step lists, negated, the packets that it may cut off, and the bits of `event.place` say which.
+            # Of equal packets, the youngest goes.
             for bit, negated in enumerate(self._step_packets(int(self.space.locals.fault[row[event.process - 1]]))):
                 if event.place >> bit & 1:
                     del order[len(order) - 1 - order[::-1].index(-negated)]
+        # Append what the action has put in transit: first in the order of its step, then the rest, such as a duplicate.
         added = Counter(self.packet_numbers(new)) - Counter(order)
         for packet in self._transmitted_packets(row, action):
             if added[packet]:
@@ -256,6 +271,8 @@ class Decoder:
         index, kind = divmod(place - places.packet, PLACES_PER_PACKET)
         packet = int(row[space.system.head + index])
         channel = int(space.packets.channel[packet]) % (n * n)  # crash notices have the numbers above
+        # The state vector is sorted, but an event names a packet by its position on its channel, in the order of
+        # transmission. The k-th of several equal packets in the vector is taken to be the k-th in `order`.
         equal_ahead = self.packet_numbers(row)[:index].count(packet)
         removed = [at for at, other in enumerate(order) if other == packet][equal_ahead]
         position = sum(int(space.packets.channel[other]) % (n * n) == channel for other in order[:removed])
@@ -286,10 +303,15 @@ class Decoder:
         return [] if step < 0 else self._step_packets(step + alternative)
 
     def _packets_after_rendezvous(self, row: Array, sender: int, first: int, alternative: int) -> list[int]:
-        """Return the packets that a rendezvous leaves in transit, in the order of transmission."""
+        """Return the packets that a rendezvous leaves in transit, in the order of transmission.
+
+        A rendezvous is a send, whose first alternative is the step `first`, together with its receipts. `alternative`
+        has one digit for each of these steps, as in `successors.try_rendezvous`.
+        """
         steps, packets, locals_ = self.space.steps, self.space.packets, row.tolist()
 
         def take(process: int, first: int) -> list[int]:
+            """Let a process take the alternative that the next digit selects; return the packets that it transmits."""
             nonlocal alternative
             ways = next(ways for ways in count(1) if steps.alternative[first + ways - 1] < 0)
             alternative, chosen = divmod(alternative, ways)
@@ -297,7 +319,7 @@ class Decoder:
             return self._step_packets(first + chosen)
 
         sent = take(sender, first)
-        left = [packet for packet in sent if not packets.event[packet]]
+        left = [packet for packet in sent if not packets.event[packet]]  # signals stay in transit
         for packet in sorted((packet for packet in sent if packets.event[packet]), key=lambda p: int(packets.to[p])):
             to = int(packets.to[packet])
             left += take(to, self._receive_step(locals_[to], packet))

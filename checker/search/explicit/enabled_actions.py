@@ -4,6 +4,11 @@
 process's reaction to a send, a packet or an internal event; a *joint step* changes all processes at once. A *slot* is a
 message's bit in a mask of 64-bit words. WAITS means that the model cannot receive the packet yet.
 
+The model is not called here. Its reactions are cached, and the `look_up_*` kernels find those that a state needs. If Q
+has never been offered the packet x in its present local state, that pair goes into `missing`; Python then calls the
+model, and the search tries the state again. A FIFO channel (a *queue*) offers a packet only if all packets ahead of it
+wait; under FIFO_DELIVERY, only if there are none.
+
 Only the receipts that the channel offers are listed as missing, so the model gets no call that no run makes. What else
 a state must know is listed as a *query*, which `speculative_calls` answers without building a step.
 """
@@ -79,6 +84,7 @@ def look_up_receives(space: SpaceTables, missing: MissingSteps, row: Int32s, cou
     """
     system, packets, known_steps = space.system, space.packets, space.known_steps
     complete = True
+    # The packets of one queue are adjacent, the oldest first. So it is enough to remember the last blocked channel.
     blocked_channel = -1
     for index in range(count):
         packet = row[system.head + index]
@@ -213,9 +219,10 @@ def has_undelivered(space: SpaceTables, row: Int32s) -> bool:
             local = row[destination]
             if locals.model[local] == CRASHED_ID:
                 continue
-            there = locals.past[local]
+            destination_past = locals.past[local]
             for word in range(pasts.own.shape[1]):
-                if pasts.known[past, destination, word] & ~pasts.own[there, word] != np.uint64(0):
+                # The messages to `destination` that `process` knows of, minus those delivered there.
+                if pasts.known[past, destination, word] & ~pasts.own[destination_past, word] != np.uint64(0):
                     return True
     return False
 

@@ -2,6 +2,9 @@
 
 A *copy* is a message on its way to one destination. A *fact* says that a message must still reach a destination;
 Minimality demands that states and packets hold exactly the facts that causal order requires.
+
+The search records only which bit was violated, and where. So each function here decodes the last states of the run and
+finds the culprit again, to write, for example, "process 3 delivers 2.1 although 1.1 ... is not delivered there".
 """
 
 from __future__ import annotations
@@ -77,6 +80,7 @@ def _explain_early_delivery(schedule: Schedule, before: FullState, after: FullSt
     for process, (old, new) in enumerate(zip(_list_pasts(before), _list_pasts(after), strict=True), 1):
         old_ids, new_ids = old.delivered_at(process), new.delivered_at(process)
         for sent in sorted((s for s in new.sent if s.id in new_ids - old_ids), key=lambda s: s.id):
+            # Prefer a predecessor that is still missing after the step to one that the same step delivers too late.
             needed = sent.must_precede() & sent.past.to(process)
             missing = sorted(needed - new_ids) or sorted(needed - old_ids)
             if missing:
@@ -129,12 +133,14 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, MessageId]:
     """Return the first process that holds back a deliverable message, and that message."""
     state = decoder.decode_full_state(row)
     found: list[tuple[int, Sent]] = []
+    # Either the model refuses a packet in transit...
     for packet, sent in state.transit:
         if isinstance(packet, Packet) and sent is not None and packet.to in sent.message.dests:
             local, past, _, _ = state.locals[packet.to - 1]
             is_due = local is not CRASHED and _is_deliverable(sent, past, packet.to)
             if is_due and refuses(decoder.space.calls, local, packet):
                 found.append((packet.to, sent))
+    # ...or it has received a message, and none of the internal steps that it must take delivers it.
     for process, (local, past, held, _) in enumerate(state.locals, 1):
         if held:
             steps = decoder.space.calls.internal(process, local)

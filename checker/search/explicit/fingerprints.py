@@ -4,6 +4,9 @@ If two states share a fingerprint, the search misses one of them. `omission_prob
 
 The breadth-first search splits each level into two *halves* by the top bit of the fingerprint. A *state vector* is a
 global state as integers. Its *orbit* is the set of states that differ from it only by a permutation of processes.
+
+`hash_compaction` calls `insert_new_states` for each block of successors. A successor whose fingerprint is in the set is
+dropped. Any other is added, and its vector goes into `NewStates`, from where it is written to a file.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -109,9 +112,12 @@ def insert_new_states(
     offsets: Int64s,
     fresh: NewStates,
 ) -> None:
-    """Add to `fresh` the successors whose fingerprints have the top bit `half` and are neither in `earlier` nor in
-    `seen`, the set of the level being filled. Their parents are numbered within a block: entry i of half h is entry
-    `offsets[h]` + i of that half of the level."""
+    """Add to `fresh` the successors that belong to `half` and were not visited before, and add them to `seen`.
+
+    `seen` has the fingerprints of the level being filled, and `earlier` those of previous levels. `orbits` has the size
+    of each successor's orbit. The parents of the successors are numbered within their block: entry i of half h, which
+    has the number 2 i + h, is entry `offsets[h]` + i of that half of the level.
+    """
     for index in range(successors.size[0]):
         fingerprint = successors.hash[index]
         if fingerprint >> np.uint64(63) != np.uint64(half):

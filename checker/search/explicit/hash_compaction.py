@@ -5,7 +5,9 @@ and action. Memory holds the interned objects and the fingerprints: of one level
 `breadth_first`), else of all states. Without the state vectors, the search cannot look for cycles. It knows that there
 are none if no step leads to the same or an earlier level.
 
-The top bit of a fingerprint assigns the state to one half of its level, as in `breadth_first`.
+A *fingerprint* is a 64-bit hash of a state. Its top bit assigns the state to one half of its level, as in
+`breadth_first`. In the files, each vector is preceded by the number of states that it represents. That is 1, except in
+the subclass `SymmetrySearch`, which stores one state for all that differ only in the names of processes (an *orbit*).
 """
 
 from __future__ import annotations
@@ -99,12 +101,15 @@ class HashCompactionSearch(BlockSearch):
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self.stored = 1
+        """The number of states stored; `states` counts those that they represent."""
         self.pairs = 0
         self.returns = False
         self.earlier = [new_fingerprint_set(0), new_fingerprint_set(0)]
         self.seen = [new_fingerprint_set(0), new_fingerprint_set(0)]
         self.origins = (RowFile(), RowFile())
+        """For each half: the parent and the action of every state, level after level."""
         self.level_starts: list[list[int]] = []
+        """For each depth and half: the row of `origins` at which that level begins."""
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
@@ -142,6 +147,7 @@ class HashCompactionSearch(BlockSearch):
         hashes, orbits = np.zeros(1, np.uint64), np.zeros(1, np.int64)
         self.fingerprint(self.initial[None], 1, hashes, orbits)
         half = int(hashes[0] >> np.uint64(63))
+        # The set is empty, so the first slot that a search would try is free.
         self.seen[half].names[hashes[0] & np.uint64(len(self.seen[half].names) - 1)] = hashes[0]
         self.seen[half].size[0] = 1
         self.next_level[half].append(np.concatenate([[1], self.initial])[None].astype(np.int32))
@@ -163,15 +169,16 @@ class HashCompactionSearch(BlockSearch):
 
     def _expand_level(self) -> bool:
         """Fill the next level; return False if the search was stopped."""
-        before = self.stored
-        places = [0, 0]
-        remaining = level = sum(rows.size for rows in self.level)
+        stored_before = self.stored
+        begins = [0, 0]
+        remaining = level_size = sum(rows.size for rows in self.level)
         while remaining:
-            step = max(1, self.block_size(self.stored, level) // 2)
+            # A block has the next states of both halves. Column 0 of the files has the sizes of the orbits.
+            per_half = max(1, self.block_size(self.stored, level_size) // 2)
             width = len(self.initial) + 1
-            ends = [min(place + step, rows.size) for place, rows in zip(places, self.level, strict=True)]
-            blocks = [rows.read(place, end, width) for rows, place, end in zip(self.level, places, ends, strict=True)]
-            self.offsets = np.array(places)
+            ends = [min(place + per_half, rows.size) for place, rows in zip(begins, self.level, strict=True)]
+            blocks = [rows.read(place, end, width) for rows, place, end in zip(self.level, begins, ends, strict=True)]
+            self.offsets = np.array(begins)
             self.rows = [np.ascontiguousarray(block[:, 1:]) for block in blocks]
             self.sizes = [block[:, 0].astype(np.int64) for block in blocks]
             waiting = np.concatenate([2 * np.arange(len(b), dtype=np.int32) + h for h, b in enumerate(blocks)])
@@ -179,9 +186,9 @@ class HashCompactionSearch(BlockSearch):
             if not self._expand_block(waiting):
                 return False
             for half in (0, 1):
-                self._check_half(half, places[half])
-            places = ends
-            frontier = remaining + self.stored - before
+                self._check_half(half, begins[half])
+            begins = ends
+            frontier = remaining + self.stored - stored_before
             if self.watch.must_stop(self.stored, self.transitions, frontier, self.depth) or self.is_decided:
                 return False
         return True
@@ -208,6 +215,7 @@ class HashCompactionSearch(BlockSearch):
             self._orbits: dict[int, Array] = {}
             parts = self.expand_parts(self.rows[0], self.rows[1], numbers)
             for part in parts:
+                # Violations are reported with their numbers in the block: convert those to numbers in the level.
                 part.found.row[:] += 2 * self.offsets[part.found.row & 1]
                 self.collect_violations(part.found, lambda _: self.depth)
             self.transitions += sum(map(self._count_transitions, parts))

@@ -1,4 +1,8 @@
-"""Tests whether the idle receipts that a reduced search has absorbed are stable.
+"""Tests the assumption of the partial-order reduction (`reduced_search`): that the receipts it took early are stable.
+
+That search *absorbs* a packet that has no effect: it receives the packet at once, and tries no other moment. This is
+right for an acknowledgement that P has had before and will always ignore. It is wrong for a packet that P ignores now
+but would act on after its next send, since the runs in which it arrives later would be missed.
 
 An *idle* receipt leaves its local state unchanged, and transmits at most one packet, its *reply*. It is *stable* if the
 packet has an idle receipt with the same reply in each local state that the search's steps can lead to from there.
@@ -85,38 +89,39 @@ def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
     taken, absorbed = np.flatnonzero(uses.how & TAKEN), np.flatnonzero(uses.how & ABSORBED)
     if not len(absorbed):
         return False
-    later: dict[int, set[int]] = defaultdict(set)
-    earlier: dict[int, set[int]] = defaultdict(set)
+    # The graph of the local states, with the steps that the search has taken as its edges.
+    successors: dict[int, set[int]] = defaultdict(set)
+    predecessors: dict[int, set[int]] = defaultdict(set)
     for before, after in zip(uses.local[taken].tolist(), space.steps.next[taken].tolist(), strict=True):
-        later[before].add(after)
-        earlier[after].add(before)
-    receipts = (uses.packet[absorbed].astype(np.int64) << REPLY_BITS) + _find_replies(
-        search, uses.local[absorbed], absorbed
-    )
-    stable = _group(uses.local[absorbed], receipts)
-    tested = defaultdict(set, {local: set(own) for local, own in stable.items()})
+        successors[before].add(after)
+        predecessors[after].add(before)
+    absorbed_replies = _find_replies(search, uses.local[absorbed], absorbed)
+    receipts = (uses.packet[absorbed].astype(np.int64) << REPLY_BITS) + absorbed_replies
+    newly_idle = _group(uses.local[absorbed], receipts)
+    tested = defaultdict(set, {local: set(receipts_there) for local, receipts_there in newly_idle.items()})
     unstable: Receipts = defaultdict(set)
     # Forwards: test each receipt in the states that follow one in which it is idle.
-    while stable and not search.watch.is_interrupted():
-        wanted: Receipts = defaultdict(set)
-        for before, own in stable.items():
-            for after in later[before]:
-                wanted[after] |= own - tested[after]
-                tested[after] |= own
-        locals_, receipts = _flatten(wanted)
+    while newly_idle and not search.watch.is_interrupted():
+        to_test: Receipts = defaultdict(set)
+        for before, receipts_there in newly_idle.items():
+            for after in successors[before]:
+                to_test[after] |= receipts_there - tested[after]
+                tested[after] |= receipts_there
+        locals_, receipts = _flatten(to_test)
         is_idle = _compute_replies(search, locals_, receipts >> REPLY_BITS) == receipts & REPLY_MASK
         is_idle |= space.locals.model[locals_] == CRASHED_ID  # no reply is absorbed while a crash can follow
-        stable = _group(locals_[is_idle], receipts[is_idle])
-        for local, own in _group(locals_[~is_idle], receipts[~is_idle]).items():
-            unstable[local] |= own
+        newly_idle = _group(locals_[is_idle], receipts[is_idle])
+        for local, receipts_there in _group(locals_[~is_idle], receipts[~is_idle]).items():
+            unstable[local] |= receipts_there
     # Backwards: a receipt that is not idle in some state is unstable in all tested states that lead there.
     pending = list(unstable)
     while pending:
         after = pending.pop()
-        for before in earlier[after]:
+        for before in predecessors[after]:
             if new := unstable[after] & tested[before] - unstable[before]:
                 unstable[before] |= new
                 pending.append(before)
+    # Mark the steps that are idle with the tested reply: those are the ones that the search would absorb again.
     locals_, receipts = _flatten(unstable)
     steps = find_receipts(space, locals_, receipts >> REPLY_BITS)
     search.reserve_uses()
@@ -126,6 +131,7 @@ def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
 
 
 def _group(locals_: Array, receipts: Array) -> Receipts:
+    """Return the receipts of each local state, given two parallel arrays."""
     grouped: Receipts = defaultdict(set)
     for local, receipt in zip(locals_.tolist(), receipts.tolist(), strict=True):
         grouped[local].add(receipt)
@@ -133,12 +139,14 @@ def _group(locals_: Array, receipts: Array) -> Receipts:
 
 
 def _flatten(grouped: Receipts) -> tuple[Array, Array]:
+    """Undo `_group`: return the local state of each receipt, and the receipts."""
     locals_ = np.repeat(np.fromiter(grouped, np.int64), np.fromiter(map(len, grouped.values()), np.int64))
     return locals_, np.fromiter(chain.from_iterable(map(sorted, grouped.values())), np.int64)
 
 
 def _find_replies(search: AbsorbingSearch, locals_: Array, steps: Array) -> Array:
     """Return the reply of each step that is an idle receipt of its local state, and NOT_IDLE for the others."""
+    # A negative step means that there is none. Step 0 is read in its place, and `steps >= 0` discards the result.
     table, known = search.space.steps, np.maximum(steps, 0)
     is_idle = (steps >= 0) & (table.next[known] == locals_) & (table.alternative[known] < 0)
     is_idle &= (table.length[known] <= 1) & (table.flags[known] & search.rules.bits == 0)
@@ -149,7 +157,11 @@ def _find_replies(search: AbsorbingSearch, locals_: Array, steps: Array) -> Arra
 
 
 def _compute_replies(search: AbsorbingSearch, locals_: Array, packets: Array) -> Array:
-    """Like `_find_replies`, for receipts that may not be computed yet."""
+    """Like `_find_replies`, for receipts that may not be computed yet.
+
+    No run need have these receipts. So a call that is not cached is first tried on the side (`_is_harmless`), and its
+    step is built only if it could be idle. Any other receipt counts as NOT_IDLE.
+    """
     space = search.space
     models = space.locals.model[locals_]
     new = np.flatnonzero((find_receipts(space, locals_, packets) == NOT_COMPUTED) & (models != CRASHED_ID))
@@ -171,6 +183,7 @@ def _compute_replies(search: AbsorbingSearch, locals_: Array, packets: Array) ->
 
 
 def _list_marks(space: StateSpace) -> set[int]:
+    """Return the coverage marks that calls have left so far: they tell which labelled statements have run."""
     return {place for marks in space.calls.marks for place, mark in enumerate(marks) if mark}
 
 

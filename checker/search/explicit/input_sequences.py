@@ -1,7 +1,11 @@
 """Finds all sequences of inputs that one process of a program gets in some run, as a deterministic automaton.
 
-A reduced search in which this process absorbs nothing has a path for each such sequence. The steps of the other
-processes are hidden by the subset construction.
+A *program* is an external implementation that is checked like a model. Its *inputs* are the sends, packets and timers
+that it is given, and a `Node` stands for its state after some inputs.
+
+A reduced search (`reduced_search`) in which this process absorbs nothing has a path for each such sequence. An edge of
+its graph is *own* if it is a step of this process. All other edges are hidden by the subset construction, like the
+empty moves of an automaton: if the paths are "Q sends, P gets x" and "R sends, P gets y", P's inputs are x or y.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -38,9 +42,12 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
         raise Aborted
     source, unsorted_target, step = (column[: int(search.edges.size[0])] for column in search.edges[:-1])
     is_own = (step >= 0) & (space.pasts.owner[space.locals.past[search.uses.local[step]]] == process)
+    # Sort the edges by source, so that those of state s are `first[s]` to `first[s + 1] - 1`. `own_step` has the local
+    # step of each own edge, and -1 for the others.
     order = np.argsort(source, kind="stable")
     first = np.searchsorted(source[order], np.arange(search.states + 1))
     target, own_step = unsorted_target[order].astype(np.int64), np.where(is_own, step, -1)[order].astype(np.int64)
+    # Scratch space for `list_exits`.
     is_seen, queue, exits = np.zeros(search.states, np.uint8), np.zeros(search.states, np.int64), np.zeros_like(target)
     known: dict[bytes, Continuations] = {}
 
@@ -50,6 +57,7 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
         local, packet = int(search.uses.local[step]), int(search.uses.packet[step])
         if space.locals.model[space.steps.next[step]] == CRASHED_ID:
             return None
+        # The input is the packet received, the message of a send, or None for an internal step.
         event: Input = space.model.copies[space.packets.copy[packet]] if packet else None
         if not packet and step != space.locals.internal[local]:
             choice = space.send_steps.items[space.locals.sends[local] :][: space.system.width].tolist().index(step)
@@ -60,12 +68,14 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
         return node_of(program.answers.step(space.model.states[space.locals.model[local]], event))
 
     def determinize(states: Array, depth: int) -> Continuations:
+        """Return the inputs that can follow in any of these global states, which `depth` inputs have led to."""
         if depth > MAX_IDLE_INPUTS:
             raise EndlessInputs
         if watch.is_interrupted():
             raise Aborted
         if (key := states.tobytes()) not in known:
             edges = exits[: list_exits(states, first, target, own_step, is_seen, queue, exits)]
+            # Group the edges by their step, and collect the targets of all steps that lead to the same node.
             edges = edges[np.argsort(own_step[edges], kind="stable")]
             targets: dict[Node | None, list[Array]] = {}
             for group in np.split(edges, np.flatnonzero(np.diff(own_step[edges])) + 1) if len(edges) else ():
@@ -82,7 +92,7 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
 def list_exits(
     states: Int64s, first: Int64s, target: Int64s, own_step: Int64s, is_seen: Bytes, queue: Int64s, exits: Int64s
 ) -> int:
-    """Write into `exits` the edges with an own step that other edges lead to from `states`; return their number.
+    """Write into `exits` the own edges that can be reached from `states` over hidden ones; return their number.
 
     The edges of state s are `first[s]` to `first[s + 1] - 1`. `is_seen` is zero before and after.
     """

@@ -7,6 +7,10 @@ extends the past by the delivery, and stores the new local state and the transmi
 The kernels read the model's side from `ModelTables`, and write into `SpaceTables`. An *alternative* (`answer`) is one
 possible reaction of the model. A *signal* is a packet without an application message, and a *held* message is received
 but not delivered. `protocol_tables` explains *stored* and *carried* messages, which few models need.
+
+Most arguments are numbers of table entries. `local` is the local state before the step, and `past` its causal past as
+far as the step has extended it. `current` is the send event of the message that is sent or received (0: none), and
+`incoming` the list of further messages that the received packet carries. `kind` is SENDING, RECEIVING or INTERNAL.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -413,6 +417,7 @@ def build_crash(space: SpaceTables, protocol: ProtocolTables, local: int, surviv
     locals, held, local_packets = space.locals, space.held, space.local_packets
     past, items, earlier = locals.past[local], locals.held[local], locals.earlier[local]
     owner, first_packet = space.pasts.owner[past], local_packets.size[0]
+    # The tail begins with the negated packets of the last step. After the loop, `item` lists the stored messages.
     item = tail_of(held, items)
     while item > 0 and held.event[item] < 0:
         append_packet(local_packets, held.event[item])

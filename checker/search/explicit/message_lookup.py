@@ -3,6 +3,9 @@
 Sender and number usually tell. But a restarted process counts from 1 again, so "message 1 of P" may be its send before
 the crash or the one after. A send's *incarnation* (`earlier`) is the number of sends before its sender's last restart.
 A message's `tag` is its incarnation, or negative if it has none; NAME_ONLY means that it has no destinations either.
+
+`find_event` is the entry point. The *candidates* are the sends that the process can know of: the message of the current
+step, the messages that it *holds* (received, and not delivered), and the sends in its causal past or in that message's.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -47,6 +50,7 @@ def matches_destinations(space: SpaceTables, event: int, messages: Messages, mes
 @inlined
 def order_candidate(space: SpaceTables, past: int, event: int, rank: int, delivers: bool) -> int:
     """Return the key of a send that was found with this rank, in the order of `find_best_event`; the least wins."""
+    # The key compares like the pair (rank, number) or (rank, -number): the rank is in the high 32 bits.
     number = space.sends.number[event]
     if delivers and not is_delivered(space.pasts, space.sends, space.rules.per_process, past, event):
         rank = UNDELIVERED_IN_PAST if rank == IN_PAST else DUE
@@ -74,6 +78,7 @@ def find_best_event(
     current, item = in_step, items
     mine = pasts.newest[past, sender]
     carried = pasts.newest[sends.past[in_step], sender] if in_step > 0 else 0
+    # Go through the four sources of candidates in turn. Each variable moves along its list, and is used up at 0.
     while current > 0 or item > 0 or mine > 0 or carried > 0:
         if current > 0:
             event, rank, current = current, CURRENT, 0
@@ -100,8 +105,8 @@ def find_event(
 ) -> int:
     """Return the send event that `message` refers to, 0 if there is none, or WRONG_DESTINATIONS.
 
-    `in_step` is the event that the step sends or receives, or 0; `items` lists the arrivals. `delivers`: the message is
-    delivered by a step other than a send.
+    `in_step` is the event that the step sends or receives, or 0; `items` lists the held messages. `delivers` says that
+    the message is delivered, by a step other than a send.
     """
     is_current = (
         in_step > 0

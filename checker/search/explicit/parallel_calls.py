@@ -6,6 +6,9 @@ in their order, so every value gets the number that it would get without workers
 
 A worker only ever contributes plain results. If a call there raises, prints, crashes or changes a variable of the
 model, the workers are stopped and this process repeats the block, with whatever consequences that has.
+
+`ParallelCaller.finish` is the main loop. Workers are *forked* where that is safe, and inherit the model. Otherwise they
+are *spawned*: new interpreters that get a pickled copy of it. `marks` count the labelled statements that have run.
 """
 
 from __future__ import annotations
@@ -141,6 +144,7 @@ class ParallelCaller:
         """Whether all further calls are made in this process. A program has processes of its own."""
         self._pool: ProcessPool | None = None
         self._count = 1
+        """The number of workers."""
         self._is_spawned = False
         self._may_spawn = self._is_inspected = False
         self._forks = self._spawns = 0
@@ -150,6 +154,7 @@ class ParallelCaller:
         self._spawned_blocks: Counter[bool] = Counter()
         """The numbers of merged blocks of spawned workers, by `_has_alternatives`."""
         self._setting: tuple[Any, ...] = ()
+        """This and the next: `_describe_setting` and the model's variables, as they were when the workers started."""
         self._variables: Snapshot | None = None
 
     def begin(self, kind: int, requests: Array) -> CallBatch:
@@ -228,14 +233,15 @@ class ParallelCaller:
         parts = min(2 * self._count, worthwhile_parts) if is_urgent else 1
         size, store = min(self._block_size(kind), math.ceil(len(requests) / parts)), self._space.model
         for first in range(0, len(requests), size):
-            own = requests[first : first + size].copy()
-            states, own[:, 0] = _renumber(own[:, 0], 0)
+            # A worker does not know our numbers. So the block lists the keys of its values, and refers to that list.
+            rows = requests[first : first + size].copy()
+            states, rows[:, 0] = _renumber(rows[:, 0], 0)
             copies = np.zeros(0, np.int32)
             if kind in (RECEIVE, FACTS):
-                copies, own[:, 1] = _renumber(own[:, 1], -1)
-                copies, own[:, 1] = copies[1:], own[:, 1] - 1  # -1, for "no copy", keeps its number
-            request = BlockRequest(kind, own, store.states.keys_of(states), store.copies.keys_of(copies))
-            batch.blocks.append(SharedBlock(Task(pickle.dumps(request)), len(own), states, copies))
+                copies, rows[:, 1] = _renumber(rows[:, 1], -1)
+                copies, rows[:, 1] = copies[1:], rows[:, 1] - 1  # -1, for "no copy", keeps its number
+            request = BlockRequest(kind, rows, store.states.keys_of(states), store.copies.keys_of(copies))
+            batch.blocks.append(SharedBlock(Task(pickle.dumps(request)), len(rows), states, copies))
         batch.pool = pool
         pool.submit([block.task for block in batch.blocks], is_urgent)
         return True
@@ -283,7 +289,7 @@ class ParallelCaller:
         pool = self._pool
         if pool and not pool.is_stopped:
             assert self._variables is not None
-            if not self._variables.is_current():
+            if not self._variables.is_current():  # the model has hidden state, which the workers do not share
                 self._stop_workers(is_final=True)
             elif pool.has_failed:
                 self._stop_workers(is_final=not self._is_spawned)
@@ -296,6 +302,7 @@ class ParallelCaller:
         return self._pool if self._pool and self._pool.is_ready and not self._pool.has_failed else None
 
     def _start_workers(self, seconds: float) -> None:
+        """Start workers if calls of `seconds` in all justify it, and the model allows it. Forking is preferred."""
         self._pool, watch, space = None, active_monitor(), self._space
         count = min(watch.limits.worker_count, cpu_count()) if watch else 1  # more would only take turns
         if self.is_alone or watch is None or count < 2 or seconds < count * FORK_SECONDS:

@@ -214,6 +214,7 @@ class SymmetrySearch(HashCompactionSearch):
             hashes, orbits = np.zeros(len(rows), np.uint64), np.zeros(len(rows), np.int64)
             self.fingerprint(rows, len(rows), hashes, orbits)
             first = np.unique(hashes, return_index=True)[1]
+            # The level is closed if the orbits that it touches have no more members than the level has states.
             if orbits[first].sum() != len(rows):
                 since = f"since a state at depth {search.depth} is reachable and one of its renamings is not"
                 raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, {since}")

@@ -42,6 +42,7 @@ Properties = tuple[str | UserProperty, ...]
 LazyValues = dict[str, Callable[[], Any]]
 """For each parameter that a property may have, a function that decodes its value."""
 Arguments = tuple[LazyValues, dict[str, Any]]
+"""The values of one evaluation, and for each parameter a cheap stand-in, such as its number, for the cache key."""
 
 MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
 NO_PAIR_NOTE = "no two processes ever delivered the same two messages"
@@ -84,6 +85,7 @@ class GlobalMonitor:
         self.items = {bits[property_name(item)]: item for item in properties if is_global(item)}
         self.pending: set[int] = set()
         self._max_senders = 0
+        """The most senders among two or more messages that two processes have both delivered, until it exceeds 1."""
         self._cache: dict[int, dict[bytes, int]] = {bit: {} for bit in self.items}
         """For each property, and each combination of the values that it reads: 0, its bit, or FAILED."""
         self._sequences: dict[tuple[tuple[Message, ...], frozenset[int]], int] = {}
@@ -98,6 +100,7 @@ class GlobalMonitor:
         item, results = self.items[bit], self._cache[bit]
         locals_ = rows[:, : self.space.processes]
         keys = np.ascontiguousarray(np.hstack(self._cache_key_columns(item, locals_)), np.int32)
+        # View each row of keys as one string of bytes, so that NumPy finds the distinct rows quickly.
         packed = keys.view(f"V{keys.shape[1] * keys.itemsize}").ravel()
         distinct, places, inverse = np.unique(packed, return_index=True, return_inverse=True)
         outcomes = []
@@ -166,8 +169,8 @@ class GlobalMonitor:
         if self._max_senders < 2:
             shared = [common for _, _, common, _ in common_messages(deliveries) if len(common) > 1]
             self._max_senders = max([self._max_senders, *(len({m.sender for m in common}) for common in shared)])
-        joined = map(decoder.simultaneous_deliveries, space.pasts.timeline[pasts].tolist())
-        return find_inversion(deliveries, {(p, i) for p, own in enumerate(joined, 1) for i in own}) is not None
+        simultaneous = map(decoder.simultaneous_deliveries, space.pasts.timeline[pasts].tolist())
+        return find_inversion(deliveries, {(p, i) for p, own in enumerate(simultaneous, 1) for i in own}) is not None
 
 
 def assign_bits(properties: Properties) -> dict[str, int]:
@@ -225,6 +228,7 @@ class PropertyMonitor:
             self.space.track_delivery_order()
         if "NoNeedlessDelay" in properties:
             self.space.check_queued_packets()
+        # The first local state, packet and joint step that are not checked yet. Packet 0 means none.
         self._locals = 0
         self._packets = 1
         self._joint_steps = 0

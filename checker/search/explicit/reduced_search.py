@@ -4,6 +4,10 @@ An *idle* receipt, such as that of a repeated acknowledgement, leaves its proces
 idle in all later states of the process too, it commutes with every other step, so one place in the run suffices. The
 search assumes stability, and `idle_receipts` tests it afterwards; if the test fails, another *round* of the search
 treats those receipts as ordinary steps. Every stored state is reachable. docs/internals/reduction.md has the argument.
+
+To *absorb* a packet is to take its idle receipt as part of the step before it; a packet that this receipt transmits is
+its *reply*. A fault is *deferred* if it is taken only where it matters (see `reduced_successors`). A path of the
+reduced graph thus omits steps, and `ReducedSearch.trace_to` puts them back into a counterexample.
 """
 
 from __future__ import annotations
@@ -89,6 +93,7 @@ class ProbingSearch(BreadthFirstSearch):
             table, (locals_, packets) = self.space.steps, missing.pairs[: missing.pair_count[0]].T
             steps = find_receipts(self.space, locals_, packets)
             locals_, steps = locals_[steps >= 0], steps[steps >= 0]
+            # An idle receipt is something to save: from now on the limit on states applies.
             if np.any(
                 (table.next[steps] == locals_) & (table.length[steps] <= count_allowed_replies(self.space.system))
             ):
@@ -112,10 +117,11 @@ class ReducedSearch(Search):
         self.workers = (self.new_buffers(1),)
         self.uses = StepUses(np.zeros(0, np.uint8), np.zeros(0, np.int32), np.zeros(0, np.int32), np.zeros(1, np.int64))
         self._paths: dict[int, tuple[list[int], int, Array]] = {}
+        """For each violated bit: the actions to its state, the violating action (-1: none), and the absorbed steps."""
         self.max_replies = count_allowed_replies(self.space.system)
         for _ in range(MAX_ROUNDS):
             if not self._search_round():
-                if self.rules.is_endless[0]:
+                if self.rules.is_endless[0]:  # replies keep causing replies: absorb only receipts without any
                     self.max_replies = 0
                     continue
                 return
@@ -127,12 +133,13 @@ class ReducedSearch(Search):
             except ModelError:  # on a step that may be in no run: the full search finds out
                 self.watch.reason = NOTHING_REDUCED
                 return
-        else:
+        else:  # every round was in vain: the last one absorbs nothing
             self.max_replies = -1
             if not self._search_round():
                 return
         if self.watch.is_interrupted():  # the test of stability may be unfinished
             return
+        # DEADLOCK is the bit of Delivery, which a fair cycle can violate too. One more round records the edges.
         if DEADLOCK in self.wanted and DEADLOCK not in self.violations and may_have_cycle(self.space, self.uses):
             self.recorded = self.recorded or UNDELIVERED_EDGES
             if not self._search_round():
@@ -145,13 +152,14 @@ class ReducedSearch(Search):
         counters = np.zeros(1, np.int64), np.zeros(1, np.int64)
         bits = sum(self.wanted) & ~DEADLOCK | FAILED
         self.rules = ReductionRules(self.max_replies, self.watched, bits, self.recorded, *counters)
-        self.uses.how[:] &= UNSTABLE
+        self.uses.how[:] &= UNSTABLE  # of earlier rounds, keep only which receipts must not be absorbed
         self.edges = StepEdges._make([*(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)])
         self.stored = ReducedStates(
             self.initial[None].copy(), np.zeros(1, np.int32), np.zeros(1, np.int32), np.zeros(1, np.uint64),
             new_hash_index(1), np.zeros(1, np.int64),
         )  # fmt: skip
         intern_state(self.stored, -1, -1)
+        # The store is also the queue: `position` is the next state to expand, and its level ends at `level_end`.
         self.states, self.depth, position, level_end = 1, 0, 0, 1
         while position < self.stored.size[0]:
             if position == level_end:
@@ -174,15 +182,15 @@ class ReducedSearch(Search):
         """Expand these states, and compute the local steps that they need. Return False if that was stopped."""
         space = self.space
         while len(waiting):
-            most = self.max_successors + space.max_packets * space.model.max_alternatives
-            self.stored = reserve_hashed(self.stored, len(waiting) * most + 1)
-            reserve(self.edges, len(waiting) * most if self.recorded else 0)
+            most_successors = self.max_successors + space.max_packets * space.model.max_alternatives
+            self.stored = reserve_hashed(self.stored, len(waiting) * most_successors + 1)
+            reserve(self.edges, len(waiting) * most_successors if self.recorded else 0)
             self.reserve_uses()
             # The receipts of successors are missing too. What does not fit is listed when the state is expanded again.
-            missing = space.new_missing(len(waiting) + SPARE_MISSING_ROWS, most)
+            missing = space.new_missing(len(waiting) + SPARE_MISSING_ROWS, most_successors)
             found = FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS)))
             scratch = Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_))
-            moves = Moves._make([*np.zeros((len(Moves._fields) - 1, most), np.int64), np.zeros(1, np.int64)])
+            moves = Moves._make([*np.zeros((len(Moves._fields) - 1, most_successors), np.int64), np.zeros(1, np.int64)])
             tables = ReducedTables(self.rules, self.stored, self.edges, self.uses, missing, found, scratch, moves)
             expand_reduced(space.kernel_tables, tables, waiting)
             self.states, self.transitions = int(self.stored.size[0]), int(self.rules.transitions[0])
@@ -249,6 +257,7 @@ class ReducedSearch(Search):
             is_wanted = hit.row == -NEEDLESS_DELAY
             return is_wanted and bool(self._expand_on_demand(row[None]).found.mask[0] & NEEDLESS_DELAY)
 
+        # After each action, take the receipts that the search absorbed there, as `reduced_successors.absorb` does.
         for action in path:
             take_reduced(action)
             may_crash = system.crashes and self.decoder.decode_full_state(row).faults[CRASHES] < system.crashes
@@ -257,6 +266,7 @@ class ReducedSearch(Search):
                 take(idle[0])
         if last >= 0:
             take_reduced(last)
+        # The search counts a state as stuck if the remaining losses can remove all receivable packets. Lose them now.
         while hit.row == -DEADLOCK and (receipts := list_receipts()):
             place, _ = receipts[0]
             take(place + LOSS - RECEIPT)  # a deferred loss

@@ -5,6 +5,10 @@ take its idle receipt without storing the state before it. Faults are *deferred*
 its queue or to make a state stuck, and on an unordered channel it is duplicated only as it is received.
 docs/internals/reduction.md has the argument.
 
+For example, P sends a message again, and Q will ignore it whenever it arrives. The full search has states with and
+without that packet in transit, for every later state of the others. Here the successor of P's step already lacks it.
+`expand_reduced` is the entry point: it lists a state's enabled actions (`list_moves`), and takes them (`take_moves`).
+
 State vectors (`row`), actions and tables are those of `successors`, with one difference: the action that duplicates a
 packet of an unordered channel also receives it.
 """
@@ -166,7 +170,7 @@ def add_step_packets(space: SpaceTables, row: Int32s, step: int) -> None:
 def absorb(space: SpaceTables, search: ReducedTables, row: Int32s) -> bool:
     """Take idle receipts in `row` until none is enabled. Return False if a receipt is not computed yet."""
     system, packets, rules = space.system, space.packets, search.rules
-    index, blocked_channel, chain, is_known = system.head, -1, 0, True
+    index, blocked_channel, replies, all_computed = system.head, -1, 0, True
     max_replies = rules.max_replies
     if system.crashes > 0 and faults_used(row, system, CRASHES) < system.crashes:  # which could prevent the reply
         max_replies = min(max_replies, 0)
@@ -177,7 +181,7 @@ def absorb(space: SpaceTables, search: ReducedTables, row: Int32s) -> bool:
             index += 1
             continue
         step = look_up_receive(row[process], packet, space.known_steps, search.missing)
-        is_known = is_known and step != UNKNOWN_STEP
+        all_computed = all_computed and step != UNKNOWN_STEP
         if step < 0 or process == rules.watched or not is_absorbable(space, search, row[process], step, max_replies):
             if blocks_queue(step, system):
                 blocked_channel = packets.channel[packet]
@@ -187,11 +191,11 @@ def absorb(space: SpaceTables, search: ReducedTables, row: Int32s) -> bool:
         remove_packet(row, index)
         if space.steps.length[step] > 0:
             add_step_packets(space, row, step)
-            index, chain = system.head, chain + 1  # the reply may be anywhere in the vector, and idle too
-            if chain > MAX_CHAIN:
+            index, replies = system.head, replies + 1  # the reply may be anywhere in the vector, and idle too
+            if replies > MAX_CHAIN:
                 rules.is_endless[0] = 1
                 return False
-    return is_known
+    return all_computed
 
 
 @inlined

@@ -162,15 +162,18 @@ class Search:
     def max_successors(self) -> int:
         """An upper bound on the number of successors of a state."""
         space = self.space
-        actions = space.system.places.packet + PLACES_PER_PACKET * space.max_packets
+        # Each place (see `actions`) gives at most one successor for each of the model's alternatives.
+        places = space.system.places.packet + PLACES_PER_PACKET * space.max_packets
         if space.graded:  # only sends, internal steps and receipts
-            actions = space.system.places.joint + space.max_packets
-        ways = space.model.max_alternatives
+            places = space.system.places.joint + space.max_packets
+        alternatives = space.model.max_alternatives
         if space.system.channel == RENDEZVOUS:
-            combinations: int = min(MAX_ALTERNATIVES, ways ** (1 + space.model.max_transmitted))
-            return actions * ways + int(space.choices.size) * (combinations - ways) + 1
+            # A send is combined with one alternative of each of its receipts.
+            combinations: int = min(MAX_ALTERNATIVES, alternatives ** (1 + space.model.max_transmitted))
+            return places * alternatives + int(space.choices.size) * (combinations - alternatives) + 1
+        # A crash may cut off any subset of the packets that its process has just transmitted.
         cuts = space.processes * (2**space.model.max_transmitted - 1) if space.system.partial_sends else 0
-        return actions * ways + cuts + 1
+        return places * alternatives + cuts + 1
 
     def block_size(self, stored: int) -> int:
         """Return how many states to expand at once: fewer near the limit on states, to limit the overshoot."""
@@ -268,6 +271,7 @@ class Search:
 
     def _expand_on_demand(self, rows: Array) -> ThreadBuffers:
         """Expand these states outside the search's own order; return the buffers with their successors."""
+        # The kernel takes state 2 i from the first array, so a successor's parent is `rows[parent >> 1]`.
         numbers = 2 * np.arange(len(rows), dtype=np.int32)
         while True:
             rows, worker = pad_states(rows, len(self.initial)), self.workers[0]
@@ -295,6 +299,7 @@ class Search:
                 wrong, failing = np.flatnonzero(flags == bit), np.flatnonzero(flags == FAILED)
                 if len(failing):
                     self.record_violation(FAILURE, site_at(int(failing[0])))
+            # A liveness property is violated only if the run can stay: in a quiescent state, or on a cycle (`pending`).
             if item in LIVENESS and len(wrong):
                 monitor.pending.add(bit)
                 wrong = wrong[self._find_quiescent(rows[wrong])]
@@ -306,14 +311,16 @@ class Search:
         space, system = self.space, self.space.system
         locals_, processes = rows[:, : system.processes], np.arange(system.processes)
         sent = space.locals.sent[locals_]
+        # First mark every send that the bound and the scenario allow.
         may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != CRASHED_ID)
         may_send &= sent.sum(axis=1, keepdims=True) < system.most_sends
         choices = space.choices >= 0
         if len(space.script.on):
-            line = processes, np.minimum(sent, system.most_sends_each - 1)
-            may_send &= ~(space.script.after[line] & ~space.pasts.own[space.locals.past[locals_]]).any(axis=2)
-            choices = space.script.choice[line][:, :, None] == np.arange(system.width)
+            next_message = processes, np.minimum(sent, system.most_sends_each - 1)
+            may_send &= ~(space.script.after[next_message] & ~space.pasts.own[space.locals.past[locals_]]).any(axis=2)
+            choices = space.script.choice[next_message][:, :, None] == np.arange(system.width)
         refused: Array = (may_send[:, :, None] & choices).reshape(len(rows), -1)
+        # Then clear those that have a successor. Sends have the lowest places, numbered like the columns of `refused`.
         senders = np.flatnonzero(refused.any(axis=1))
         found = self._expand_on_demand(rows[senders]).successors
         place = found.action[: found.size[0]] // MAX_ALTERNATIVES

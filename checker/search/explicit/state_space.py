@@ -3,6 +3,13 @@
 A *local step* is one process's reaction to a send, a packet or an internal event. Computing it takes two phases: a
 `call_*` method caches the model's result, then a `build_*` method adds the causal past. A *local state* is a model
 state with its causal past, and a *copy* is a packet as the model sees it. *Kernels* are compiled functions.
+
+Start at `compute_missing`. A search passes it the steps that it has met for the first time, such as "local state 17
+receives packet 5". Many local states differ only in their pasts, so the model is called once for their common model
+state. `begin_*` and `finish_*` split a `call_*` method in two, so that worker processes can make the calls meanwhile.
+
+A send is named by the sender (`owner`), the message's `number`, and a `choice`: an index into the destination sets that
+the sender may use. `sets[choices[owner, choice]]` is that set.
 """
 
 from __future__ import annotations
@@ -88,8 +95,9 @@ class StateSpace(Storage):
         self.per_process = bounds.per_process
         self.sets, self.choices = number_destination_sets(bounds, scenario)
         self.script: ScenarioMasks = build_scenario_masks(bounds, scenario, self.sets, self.choices)
-        self.words = -(-self.processes * self.per_process // 64)
+        self.words = -(-self.processes * self.per_process // 64)  # in a mask with a bit for each message; rounded up
         self.max_packets = bounds.sends * max(len(dests) for dests in self.sets) + bounds.duplicates
+        # The arguments of a send must fit into the 31 bits that `call_batches.send_key` has for them.
         if bounds.restarts and self.per_process * INCARNATION_FACTOR * self.choices.size >= 2**31:
             raise UsageError("--restart: too many sends and destination sets; lower --sends-per-process")
         self._orders_by_events = self.tracks_delivery_order = False
@@ -217,19 +225,21 @@ class StateSpace(Storage):
         call_batches.deduplicate_missing(missing, self.known_steps, self.locals)
         if self.system.checks_queued or self.system.reports_recoveries:
             self.speculative.answer_queries(missing)
-        pairs, locals_, others = (int(c[0]) for c in (missing.pair_count, missing.local_count, missing.other_count))
-        if not self.call_receives(missing.pairs[:pairs], interrupted):
+        pair_count, sender_count, other_count = (
+            int(c[0]) for c in (missing.pair_count, missing.local_count, missing.other_count)
+        )
+        if not self.call_receives(missing.pairs[:pair_count], interrupted):
             return False
-        if locals_ and not self.call_sends(missing.locals[:locals_], interrupted):
+        if sender_count and not self.call_sends(missing.locals[:sender_count], interrupted):
             return False
-        internal = self.call_internals(missing.others[:others], interrupted)
+        internal = self.call_internals(missing.others[:other_count], interrupted)
         if internal is None:
             return False
-        store_receive_steps(missing.pairs, self.known_steps, self.build_receipts(missing.pairs[:pairs]))
-        if locals_:
-            self.build_sends(missing.locals[:locals_])
-        if others:
-            self.build_internals_and_faults(missing.others[:others], internal)
+        store_receive_steps(missing.pairs, self.known_steps, self.build_receipts(missing.pairs[:pair_count]))
+        if sender_count:
+            self.build_sends(missing.locals[:sender_count])
+        if other_count:
+            self.build_internals_and_faults(missing.others[:other_count], internal)
         self._compute_joint_steps(missing.joints[: missing.joint_count[0]])
         return True
 
@@ -332,6 +342,7 @@ class StateSpace(Storage):
         return values
 
     def _store_internal_steps(self, model: int, owner: int) -> tuple[int, int]:
+        """Call the model, and return the index of all its internal steps and that of the forced ones among them."""
         try:
             steps = self.calls.internal(owner + 1, self.model.states[model]) if model else ()
         except ModelError as error:
@@ -402,6 +413,7 @@ class StateSpace(Storage):
             return np.full((2, len(locals_)), -1, np.int32)
         states, models = self.model.states, self.locals.model[locals_]
         self._prefetch(lambda: [(states[s], None) for s in models.tolist() if s], interrupted)
+        # One call is enough for all local states with the same model state and process. `places` spreads the results.
         keys = models.astype(np.int64) * self.processes + self.pasts.owner[self.locals.past[locals_]]
         distinct, first, places = np.unique(keys, return_index=True, return_inverse=True)
         order = np.argsort(first)  # new states get their numbers in the order of the local states
@@ -438,12 +450,13 @@ class StateSpace(Storage):
     def build_internals_and_faults(self, wanted: Array, internal: Array) -> None:
         """Build the internal steps and faults of these local states; `internal` has their result indices."""
         work = new_step_batch(len(wanted))
-        work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, internal[0], NONE
+        all_answers, forced_answers = internal[0], internal[1]
+        work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, all_answers, NONE
         if self.system.has_internal:
-            local_steps.flag_needless_delays(self.kernel_tables, self.model_tables, wanted, internal[1])
+            local_steps.flag_needless_delays(self.kernel_tables, self.model_tables, wanted, forced_answers)
         self._build_batch(work)
         self.locals.internal[wanted] = work.result
-        if len(self.starts):
+        if len(self.starts):  # empty unless the bound allows crashes
             models = self.locals.model[wanted].tolist() if self.protocol.recovers else []
             survivors = np.array([*map(self._find_survivor, models)], np.int32)
             may_duplicate = self.protocol.partial_sends and self.bounds.duplicates > 0
@@ -480,6 +493,7 @@ class StateSpace(Storage):
     def _reserve(self, steps: int) -> None:
         """Reserve capacity for this many local steps, and bring `protocol` up to date."""
         model, protocol, messages = self.model, self.protocol, self.bounds.sends + 1
+        # The most list cells that one step can add: for the held messages, and for the tail (see `protocol_tables`).
         held = 0 if self.system.direct else messages
         if protocol.forwards or protocol.partial_sends or protocol.recovers:
             held = 3 * messages + model.max_transmitted * (1 + model.max_named)
@@ -495,11 +509,11 @@ class StateSpace(Storage):
         """Compute the steps that all processes take together, for each combination of local states in `wanted`."""
         distinct = np.unique(wanted, axis=0) if len(wanted) else wanted
         self.joints = reserve_hashed(self.joints, len(distinct))
-        numbers: list[int] = []
-        first: list[int] = []
-        states: list[list[int]] = []
-        more: list[bool] = []
-        failed: list[int] = []
+        numbers: list[int] = []  # for each combination: its number in `joints`
+        first: list[int] = []  # for each combination: the index of its first alternative, or -1
+        states: list[list[int]] = []  # for each alternative: the new model state of each process
+        more: list[bool] = []  # for each alternative: whether another of the same combination follows
+        failed: list[int] = []  # the combinations on which the model raises; they get one step that changes nothing
         for row in distinct:
             numbers.append(intern_joint(self.joints, row, self.processes))
             models = [int(self.locals.model[local]) for local in row]

@@ -4,6 +4,10 @@ A state vector holds the n local states, the fault counts in one number (only if
 transit, and then zeros. On unordered channels the packets are sorted by number. Otherwise they are sorted by channel,
 and within a channel by the order of transmission.
 
+For example, [4, 9, 2, 5, 0, 0] says that two processes are in the local states 4 and 9, and that the packets 2 and 5
+are in transit. Sorting gives equal states equal vectors. The hash is a sum with one term for each item, so a kernel
+that edits a vector returns the change of the hash, and the caller adds it to the hash of the parent.
+
 `head` is the index of the first packet. A *local state* is one process's model state with its causal past, and a *local
 step* is that process's reaction to an event. An *action* is the number of a transition.
 """
@@ -79,7 +83,7 @@ def hash_state(row: Int32s, head: int) -> Word:
     for index in range(len(row)):
         if index >= head and row[index] == 0:
             break
-        total += hash_item(min(index, head), row[index])
+        total += hash_item(min(index, head), row[index])  # all packets count as being at position `head`
     return total
 
 
@@ -172,6 +176,7 @@ def cut_packets(space: SpaceTables, row: Int32s, first: int, count: int, cut: in
         if (cut >> bit) & 1 == 0:
             continue
         packet = -negated[first + bit]
+        # Only the last packets of a queue, or the last of equal ones, can be cut off.
         for later in range(bit + 1, count):
             other = -negated[first + later]
             if (cut >> later) & 1 == 0 and (other == packet or (queued and channels[other] == channels[packet])):

@@ -116,6 +116,7 @@ def prefetch_compared(struct: Pasts | LocalStates, slot: int) -> None:
 def prefetch_entries(space: SpaceTables, model: ModelTables, work: StepBatch, index: int, end: int) -> None:
     """Run each stage for its entry of `work`, just before the entry `index` is built. Entries stop at `end`."""
     pasts, sends, locals, answers = space.pasts, space.sends, space.locals, model.answers
+    # Four stages, the furthest first: the arguments, their pasts, the slots of the indices, and the entries there.
     ahead = index + 4 * STAGE_DISTANCE
     if ahead < end and work.answer[ahead] >= 0:
         prefetch_arguments(work, ahead, sends, locals, answers)

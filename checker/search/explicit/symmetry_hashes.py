@@ -1,9 +1,15 @@
 """Kernels for symmetry reduction: they hash objects and states under every permutation of the processes.
 
+The states "1 has sent to 2" and "2 has sent to 1" differ only by a permutation (`renaming`): they are in one *orbit*,
+and the search needs only one of them. No state is ever permuted. Instead each object gets one hash for each
+permutation, its *images*. Both states have the same images in another order, so the sum identifies the orbit.
+
 The hash of a past, a send event or a packet covers its permuted content: sender, sequence number, destinations, known
 sends and deliveries. So an object and its permutation have the same hashes in another order. Objects with equal hashes
 count as equal; `fingerprints` bounds the probability of a collision. `find_asymmetry` tests whether permuted model
 calls give permuted results, as the reduction assumes.
+
+Each kind of hash starts from a small constant of its own. Terms are added where their order must not matter.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -153,7 +159,7 @@ def hash_orbit(images: Words) -> tuple[Word, int]:
         if images[renaming] == images[0]:
             same += 1
     total = scramble(total)
-    return (total if total != np.uint64(0) else np.uint64(1)), same
+    return (total if total != np.uint64(0) else np.uint64(1)), same  # 0 marks a free slot in the sets of hashes
 
 
 @kernel
@@ -184,7 +190,7 @@ def fingerprint_orbits(
                 for renaming in range(renamings):
                     images[renaming] += hashed.packet[item, renaming]
         hashes[index], same = hash_orbit(images)
-        orbits[index] = renamings // same
+        orbits[index] = renamings // same  # the orbit-stabiliser theorem
 
 
 @kernel
@@ -236,7 +242,7 @@ def hash_result(
 ) -> Word:
     """Hash a call's result: the local states that its alternatives lead to, each with the call, and their flags.
     `images` is scratch space with one entry for each permutation."""
-    if first < 0:
+    if first < 0:  # no step: the code says whether a packet waits needlessly
         return scramble(np.uint64(1 - first))
     total = np.uint64(0)
     step = first

@@ -7,6 +7,10 @@ slot to try, so the index grows without reading a state.
 Several threads insert a block of successors without locks. In `claim_slots` each owns a range of the index, its
 *shard*, and marks the first occurrence of each new state. `store_claimed` then numbers the marked successors in their
 order, as a single thread would.
+
+The breadth-first search has two such stores for a level, its *halves*; the top bit of a state's hash selects one. The
+successors of a block come in *parts*, each written by one task (see `blocks`). The depth-first search, at the end of
+this file, inserts its states one by one.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -223,6 +227,7 @@ def select_successors(table: Words, parts: SuccessorParts, part: int, half: int,
     """
     hashes, count = parts.successors.hash, 0
     for index in range(parts.starts[part], parts.starts[part] + parts.sizes[part]):
+        # One comparison tests both ends: as an unsigned number, a negative difference is huge.
         is_inside = np.uint64(first_slot(table, hashes[index]) - low) < np.uint64(high - low)
         is_in_half = hashes[index] >> np.uint64(63) == np.uint64(half)
         parts.selected[count] = index
@@ -250,10 +255,10 @@ def prefetch_comparison(rows: StateStore, parts: SuccessorParts, position: int, 
     later = parts.selected[min(position + 2 * PREFETCH_DISTANCE, count - 1)]
     prefetch(table, first_slot(table, hashes[later]))
     soon = parts.selected[min(position + PREFETCH_DISTANCE, count - 1)]
-    twin = min(max(number_at(table[first_slot(table, hashes[soon])], hashes[soon]), 0), rows.size[0])
+    likely_equal = min(max(number_at(table[first_slot(table, hashes[soon])], hashes[soon]), 0), rows.size[0])
     stored, fresh = flat(rows.row), flat(parts.successors.row)
-    prefetch(stored, twin * width)
-    prefetch(stored, twin * width + width - 1)  # a vector may span two cache lines
+    prefetch(stored, likely_equal * width)
+    prefetch(stored, likely_equal * width + width - 1)  # a vector may span two cache lines
     prefetch(fresh, soon * width)
     prefetch(fresh, soon * width + width - 1)
 
@@ -283,6 +288,7 @@ def claim_slots(rows: StateStore, parts: SuccessorParts, half: int, shard: int, 
             index = parts.selected[position]
             hash = successors.hash[index]
             slot = first_slot(table, hash)
+            # Probe until an equal state, a free slot, or the end of the shard. Only the whole index wraps around.
             while slot < high and table[slot] != np.uint64(0):
                 number = number_at(table[slot], hash)
                 if number >= 0 and are_equal(
