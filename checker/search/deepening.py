@@ -1,5 +1,10 @@
 """Answers from the series of small searches: the largest bound that a stopped check has completed, and `--sends auto`.
 
+A *small search* checks the same problem with fewer sends; `series` runs each once and keeps it. There are two uses:
+- `check_with_smaller_bounds`: if a check with 6 sends reaches its time limit, the user still learns that the properties
+  hold with, say, 4. No time is left by then, so the check pauses now and then for the small searches (`_Schedule`).
+- `check_deepest_bound`: checks 1, 2, ... sends until a limit stops it.
+
 Both work for models, programs and replicas. A run with few sends is also a run within any larger bound, so a
 counterexample from a small search is valid for the whole problem.
 """
@@ -78,6 +83,7 @@ class _Schedule:
         self._pause_memory = inf if memory_limit is None else (current_memory() + memory_limit) / 2
         self._progress = Progress(0, 0, 0, 0, 0.0, 0)
         self._own_seconds = 0.0
+        """The time of the check itself, without its pauses, when it reported `_progress`."""
 
     def __call__(self, progress: Progress) -> None:
         if self._on_progress is not None:
@@ -91,6 +97,7 @@ class _Schedule:
         elif elapsed < self._next_pause:
             return
         left = self._time_limit - elapsed
+        # Without a time limit, a pause may last about as long as the check has run. With one, all get half of it.
         seconds = (
             max(FIRST_PAUSE, self._own_seconds)
             if left == inf
@@ -130,6 +137,7 @@ class _Schedule:
         return extrapolate_count(counts[:sends], sends) / max(1, count(self._progress))
 
     def _predict_seconds(self, sends: int) -> float:
+        """Predict the time of the search with `sends` sends, at the speed that the check has had so far."""
         return self._own_seconds * self._predict_growth(sends, lambda counts: counts.states + counts.transitions)
 
     def _fits_in_time(self, sends: int, seconds: float) -> bool:
@@ -139,6 +147,7 @@ class _Schedule:
         return sends <= 2 or self._predict_growth(sends, lambda counts: counts.states) <= HOPELESS_FACTOR
 
     def _is_worth_a_pause(self, sends: int, seconds: float) -> bool:
+        """Return whether to run the small search with `sends` sends now, if the pause has `seconds` left."""
         if sends <= 2:
             return True
         needed, total = self._predict_seconds(sends), self._predict_seconds(self._series.max_sends)
@@ -186,6 +195,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
     assert last is not None
     result = replace(downgrade_single_send(last.result), auto_stopped=reason)
     if result.verdict == Verdict.INCOMPLETE:
+        # Name the largest bound at which everything holds. The search with a single send is left out.
         holding = (
             small.result for small in reversed(series.list_finished()[1:]) if small.result.verdict == Verdict.HOLDS
         )

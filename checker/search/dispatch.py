@@ -2,6 +2,14 @@
 
 There are two engines. The *state engine* enumerates global states. *Histories* computes the reachable local states of
 each process (thread-modular reachability using causal pasts); it is often faster, but does not always apply.
+
+`_choose_engine_and_search` has the decision. With `--engine auto`, a simple problem goes to histories at once. Others
+begin with the state engine, which ends small problems and finds short counterexamples. If many states remain, *trials*
+with fewer sends may be run to tell which engine is faster; they are kept in the `series` of small searches. Properties
+that histories leave undecided go back to the state engine.
+
+A *program* is an external implementation that is checked like a model. `forget_marks` resets the counts of executed
+labelled statements (*marks*), so that those of a search that was given up do not enter the result.
 """
 
 from __future__ import annotations
@@ -134,6 +142,7 @@ def _search_short_runs_first(problem: Problem, on_progress: OnProgress, series: 
     limits = problem.limits or Limits()
     if problem.search != AUTO_SEARCH or limits.states is not None:
         return _choose_engine_and_search(problem, on_progress, series)
+    # Three attempts: a short search, a search on a guess of which states behave alike, and the full search.
     short = replace(problem, limits=replace(limits, states=INITIAL_SEARCH_STATES))
     first = _choose_engine_and_search(short, on_progress, series)
     if first.complete or (first.distinct_states or 0) < INITIAL_SEARCH_STATES:
@@ -201,7 +210,7 @@ class _EngineRunner:
         """Run the state engine, on about `max_states` global states at most if that is given."""
         trial = self.series.find(problem.bounds.sends, "states", max_states) if max_states else None
         if trial and not trial.is_finished and trial.outcome.problem.properties == problem.properties:
-            return trial.result  # a small search begins as a trial for the choice of the engine did
+            return trial.result  # a trial for the choice of the engine has already searched exactly these states
         search, keep = problem.search, "orbits" if problem.search.symmetry else problem.search.keep
         result = explore(
             problem.calls, problem.bounds, problem.properties, search=search.order, keep=keep, seed=search.seed,
@@ -209,6 +218,8 @@ class _EngineRunner:
             on_progress=self.on_progress,
         )  # fmt: skip
         self._account_for(result)
+        # A "holds" under symmetry reduction counts only if the model is symmetric. If that cannot be verified, search
+        # again without the reduction.
         if not search.symmetry or search.assume_symmetry:
             return result
         if not result.complete and all(p.verdict != Verdict.HOLDS for p in result.properties):
@@ -303,6 +314,7 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
     """Search the first global states. If many more remain, give the undecided properties to the faster engine."""
     if problem.scenario is None and _is_small_problem(problem, engines):
         return search_states(problem, engines.run_states)
+    # With losses, histories cannot decide Delivery. Unless a short search refutes it, stay with global states.
     if problem.bounds.losses and not problem.calls.model.direct and may_reduce(problem):
         first = engines.run_states(problem, TRIAL_STATES)
         if first.stop_reason is not StopReason.STATE_LIMIT:
@@ -315,8 +327,8 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
     if first.stop_reason is not StopReason.STATE_LIMIT:
         return first
     rest = without_violated(problem, first)
-    is_plain = not needs_transmissions(rest.calls, rest.bounds)
-    if _allows_histories(rest) and (is_plain or _is_histories_faster(rest, engines)):
+    pasts_suffice = not needs_transmissions(rest.calls, rest.bounds)
+    if _allows_histories(rest) and (pasts_suffice or _is_histories_faster(rest, engines)):
         return merge_violations(first, _run_histories_then_states(rest, engines, SHORTENING_STATES))
     return search_states(problem, engines.run_states, first)
 
@@ -350,16 +362,18 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
     with suppress(ModelError, PropertyError):
         for sends in range(2, problem.bounds.sends) if problem.scenario is None else ():
             trial = engines.run_trial(sends, "states", SMALL_PROBLEM_STATES)
-            count = trial.result.distinct_states or 1
+            state_count = trial.result.distinct_states or 1
             if trial.outcome.problem.calls.forwards:
                 return False
-            if count >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
-                histories = engines.run_trial(sends, "histories", count).result
+            if state_count >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
+                histories = engines.run_trial(sends, "histories", state_count).result
                 verdicts = zip(histories.properties, trial.result.properties, strict=True)
                 left_open = {
-                    h.name for h, s in verdicts if h.verdict == Verdict.INCOMPLETE and s.verdict != Verdict.VIOLATED
+                    by_histories.name
+                    for by_histories, by_states in verdicts
+                    if by_histories.verdict == Verdict.INCOMPLETE and by_states.verdict != Verdict.VIOLATED
                 }
-                return histories.stopped is None and not left_open & names and histories.effort < count
+                return histories.stopped is None and not left_open & names and histories.effort < state_count
     return False
 
 

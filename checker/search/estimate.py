@@ -208,6 +208,7 @@ def searches_cycles(problem: Problem) -> bool:
 
 def is_huge(bounds: Bounds) -> bool:
     """Return whether there are over 10^9 ways to choose each message's sender, destinations and deliveries."""
+    # For one message: a sender, a destination set, and the subset of it that has delivered the message.
     ways: int = bounds.processes * sum(2 ** len(dests) for dests in bounds.destination_sets(1))
     return bool(ways**bounds.sends > 10**9)
 
@@ -279,6 +280,7 @@ class Forecast:
             if sends <= MIN_SMALL_SEARCHES:
                 return True
             seconds = self._predict_seconds(engine, sends)
+            # A search is run if it is quick, and either needed for a full estimate or negligible beside the check.
             is_needed = count_supported_sends(sends - 1, max_sends) < max_sends
             is_minor = seconds <= TIME_SHARE * self._predict_seconds(engine, max_sends)
             return seconds <= allowance and (is_needed or is_minor)
@@ -319,6 +321,7 @@ class Forecast:
             if self._meter.processor_time < MIN_REPORTED_SECONDS or is_bound_passed:
                 return
             lines, self.reported = [estimate], None
+        # A first estimate is reported if the search is long enough, and a later one if it differs much from the last.
         elif _differs_much(estimate, self.reported) if self.reported else estimate.seconds >= MIN_REPORTED_SECONDS:
             self._available_memory = self._available_memory or progress.memory_bytes + free_memory()
             lines = format_estimate(estimate, self._problem, progress.engine, self._available_memory)

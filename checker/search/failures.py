@@ -1,4 +1,9 @@
-"""Attaches to an exception of a model or of a property the run that leads to it."""
+"""Attaches to an exception of a model or of a property the run that leads to it.
+
+A search calls the model out of context, once for many runs, so its traceback does not show how the state came about.
+The search therefore supplies the events (`schedule`) that lead there. They are executed again one by one in the
+reference semantics, until the exception recurs, and the user gets that run with the error.
+"""
 
 from __future__ import annotations
 
@@ -65,6 +70,7 @@ def replay_failure(
     met. It is returned if the run raises none, as when the failure depends on chance.
     """
     monitor = Monitor(tuple(item for item in properties if isinstance(item, UserProperty) or item == "Minimality"))
+    # `failing` is the event being taken, so it is None if a property raises between two events.
     taken = 0
     failing: Event | None = None
     error = stored or ModelError(f"{calls.loaded.name} failed in the search, but not when its run was repeated")

@@ -2,6 +2,10 @@
 
 The program is a user's implementation that precede runs as a child process. With `--merge-states`, the search treats
 two of its states as equal if they report the same "state", so a counterexample may be spurious until it is replayed.
+
+precede tries to *control* the program's clock and random numbers, so that equal inputs give equal replies. `remarks`
+are strings that say how far that has worked, and what the program has used (see `programs.control`). They become notes
+and warnings of the result. A `Node` is the state of one of the program's processes after a sequence of inputs.
 """
 
 from __future__ import annotations
@@ -112,6 +116,7 @@ def _qualify_by_control(result: Result, remarks: set[str]) -> Result:
 
 
 def _texts(remarks: set[str], prefix: str) -> list[str]:
+    """Return the remarks of one kind, without the prefix that names the kind."""
     return sorted(remark.removeprefix(prefix) for remark in remarks if remark.startswith(prefix))
 
 
@@ -136,6 +141,7 @@ def _confirm_property(outcome: PropertyResult, problem: Problem, program: Progra
         if counterexample.loop is not None and number >= counterexample.loop:
             loop.observe(run, step)
     ends += [state for state in run.states.values() if isinstance(state, Node)]
+    # A safety property is violated in the last step. Explain it from the replay, with any jumps of the clock.
     if violated:
         fresh = Run(problem.calls, problem.bounds, problem.scenario)
         witness = replay_and_explain(fresh, item, counterexample.schedule)
@@ -148,6 +154,7 @@ def _confirm_property(outcome: PropertyResult, problem: Problem, program: Progra
             text = f"{witness.explanation} (the clock has jumped {', '.join(jumped)})"
             witness = replace(witness, explanation=text)
         return replace(outcome, witness=witness)
+    # A liveness property is violated if the run is stuck, or goes round a fair loop.
     if monitor.is_stuck(run) or (counterexample.loop is not None and loop.is_fair_violation(run)):
         return outcome
     if outcome.name in LIVENESS and (stopped := run.stopped_timers()):

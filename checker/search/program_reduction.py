@@ -1,5 +1,8 @@
 """Searches a program without following each order of its inputs through all global states.
 
+A *program* is an external implementation whose state precede cannot see. So "a, then b" and "b, then a" lead to two
+different states, and every repeated acknowledgement to yet another, even if the program treats them all alike.
+
 The search runs on a guess of which states behave alike (`GuessedProgram`). The guess is not trusted: a counterexample
 is replayed on the program itself, and "holds" requires that the program answers as guessed on every sequence of inputs
 that a process can get. docs/internals/reduction.md has the argument.
@@ -73,7 +76,8 @@ class Guesser:
     def search(self) -> Result | None:
         """Return the result of the first guess that stands; None if none does. Raises ProgramError.
 
-        Its counterexamples need not be shortest. The error `is_guessed`: a failure on inputs that may be in no run.
+        Its counterexamples need not be shortest. If the program fails on inputs that may be in no run, the error has
+        `is_guessed` set.
         """
         program = self._program
         reports_state = program.start(1, self._problem.bounds.processes).reply.state is not None
@@ -111,6 +115,7 @@ class Guesser:
             if result.stopped != NOTHING_REDUCED:
                 break
         problem.calls.forwards |= calls.forwards
+        # A violation that the program itself repeats is valid, whether or not the guess is right.
         if real := [p for p in result.properties if self._is_real_violation(p)]:
             stopped = result.stopped if result.stop_reason in UNREPEATABLE_STOPS else VIOLATION_FOUND
             return _leave_open(result, stopped, real)
@@ -118,6 +123,7 @@ class Guesser:
             return _leave_open(result, result.stopped, [])
         if not result.complete or result.verdict == Verdict.VIOLATED or control.CLOCK in model.answers.remarks:
             return None
+        # Nothing is violated under the guess. That says something of the program only once the guess is tested.
         with LimitMonitor(self._limits(), self._on_progress) as watch:
             sequences = None
             try:
@@ -148,13 +154,14 @@ class Guesser:
                 violated = monitor.wrong_after(run, before, run.take(event))
         except ImpossibleStep:
             return False
-        is_late = found.name == "Delivery" and run.undelivered() and run.stopped_timers()
-        return bool(violated or monitor.is_stuck(run) or is_late)
+        waits_for_timer = found.name == "Delivery" and run.undelivered() and run.stopped_timers()
+        return bool(violated or monitor.is_stuck(run) or waits_for_timer)
 
     def _test_guess(self, model: GuessedProgram, calls: ModelCalls, watch: LimitMonitor) -> int | None:
         """Return the number of input sequences if the program answers as guessed on all of them; else None."""
         bounds, answers = self._problem.bounds, model.answers
         space = StateSpace(calls, bounds, None, judge_facts=False)
+        # For the initial state of each process: all sequences of inputs that it gets in some run of the guess.
         automata: dict[Node, Continuations] = {
             model.start(p + 1, bounds.processes): find_input_sequences(space, p, watch) for p in range(bounds.processes)
         }
@@ -172,6 +179,7 @@ class Guesser:
         may_use_bulk = answers.remarks == {control.CONTROLLED} and answers.has_stamps
         for is_bulk in (True, False) if may_use_bulk else (False,):
             remarks: set[str] = set() if is_bulk else answers.remarks
+            # Its arguments: the sequences to test, how to start a process of the program, and when to give up.
             difference = find_difference(
                 chain.from_iterable(list_chunks(*each, answers.has_stamps) for each in automata.items()),
                 partial(ChildProcess, self._program.words, self._program.answer_limit, remarks, is_bulk),

@@ -1,4 +1,13 @@
-"""Searches that only programs need: for the run to a failure, and in the runs of a Maelstrom node with slow timers."""
+"""Searches that only programs need: for the run to a failure, and in the runs of a Maelstrom node with slow timers.
+
+A *program* is an external implementation that precede runs as a child process. If it fails on some input, that input
+may belong to no run. So a second search treats failures as violations of a property, and looks for a run to one. If
+there is such a run, it is reported with the error. If there is none, the check is repeated with failures tolerated.
+
+A node written for the Maelstrom test bench usually retransmits on a timer, and a timer that may fire at any moment
+multiplies the runs. So the main search has *slow* timers, which fire only when no packet is in transit. A short second
+search allows any timing, and the result says which runs were left out.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +48,7 @@ def search_program(problem: Problem, program: Program, search: Search, on_progre
 
 def _search_and_confirm(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:
     def search_states(problem: Problem) -> Result:
+        """Search for the run to a failure: on global states, unless `search` can work on a guess of the program."""
         if may_guess(problem):
             return search(problem)
         calls, limits, scenario = problem.calls, problem.limits, problem.scenario
@@ -74,9 +84,9 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
 def _search_slow_timers_first(problem: Problem, program: Program, search: Search) -> Result:
     """Search a Maelstrom node with slow timers, and then briefly with any timers. Search other programs as they are."""
     bounds, limits = problem.bounds, problem.limits or Limits()
-    is_plain = problem.search == AUTO_SEARCH and not bounds.crashes and bounds.channel != "rendezvous"
-    is_plain = is_plain and all(item in SLOW_TIMER_PROPERTIES for item in problem.properties)
-    if not is_plain or not program.timers or not program.is_maelstrom(bounds.processes):
+    allows_slow_timers = problem.search == AUTO_SEARCH and not bounds.crashes and bounds.channel != "rendezvous"
+    allows_slow_timers = allows_slow_timers and all(item in SLOW_TIMER_PROPERTIES for item in problem.properties)
+    if not allows_slow_timers or not program.timers or not program.is_maelstrom(bounds.processes):
         return search(problem)
     model = SlowTimerProgram(program.command, original=program, losses=bounds.losses, timers=program.timers)
     slow = search(replace(problem, calls=ModelCalls(replace(problem.calls.loaded, model=model), bounds)))
@@ -89,9 +99,8 @@ def _search_slow_timers_first(problem: Problem, program: Program, search: Search
     full = search(replace(problem, limits=replace(limits, states=ANY_TIMER_STATES, spent=slow.seconds)))
     if full.complete or any(p.witness and p.name != "Delivery" for p in full.properties):
         return replace(full, seconds=slow.seconds + full.seconds)
-    if (
-        full.verdict == Verdict.VIOLATED and slow.verdict != Verdict.VIOLATED
-    ):  # unless it is stuck only by the bound on timers
+    # Only Delivery can be violated here. That counts unless the run is stuck only because of the bound on timers.
+    if full.verdict == Verdict.VIOLATED and slow.verdict != Verdict.VIOLATED:
         confirmed = confirm_program_result(full, problem, program)
         if confirmed.verdict == Verdict.VIOLATED:
             return full
@@ -100,6 +109,7 @@ def _search_slow_timers_first(problem: Problem, program: Program, search: Search
 
 
 def _remove_joint_steps(found: PropertyResult) -> PropertyResult:
+    """Remove from a counterexample the joint steps, which `SlowTimerProgram` has added to the program."""
     if found.witness is None:
         return found
     schedule = tuple(event for event in found.witness.schedule if not isinstance(event, JointEvent))

@@ -1,5 +1,9 @@
 """Decides when `--engine auto` searches global states with partial-order reduction, and completes that search.
 
+The reduced search (`explicit.reduced_search`) skips states that differ only in when a packet without effect arrives, or
+a fault occurs. It keeps the verdicts, but its counterexamples may be longer, and it cannot show a fair cycle that
+violates Delivery. So `search_states` puts it between two *full* searches, which have no reduction.
+
 A full search comes first: it finishes a small problem, and finds short counterexamples. Another one afterwards looks
 for shorter counterexamples than the reduced search has found, and for the fair cycles that it has not ruled out.
 """
@@ -58,11 +62,13 @@ def search_states(problem: Problem, run: RunStates, first: Result | None = None)
 def complete_reduced_result(problem: Problem, run: RunStates, reduced: Result) -> Result:
     """Search without reduction for shortest counterexamples, and for Delivery if a fair cycle may violate it."""
     violated = {p.name for p in reduced.properties if p.verdict == Verdict.VIOLATED}
+    # The reduced search has seen all its states, and is incomplete only because it could not rule out a cycle.
     has_cycles = reduced.exhaustive and not reduced.complete and reduced.stop_reason is StopReason.OTHER
     if not has_cycles and (not violated or reduced.stop_reason not in (None, StopReason.OTHER)):
         return replace(reduced, shortest=not violated)
     names = violated | {"Delivery"} if has_cycles else violated
     full = run(_with_properties(problem, names), None if has_cycles else SHORTENING_STATES)
+    # Take a result of the full search unless it has merely failed to reach a violation that is already known.
     found = {p.name: p for p in full.properties if p.verdict == Verdict.VIOLATED or p.name not in violated}
     properties = tuple(_take_shorter(p, found[p.name]) if p.name in found else p for p in reduced.properties)
     result = replace(reduced, properties=properties, shortest=full.shortest and violated <= found.keys())

@@ -1,6 +1,9 @@
 """The series of small searches: one problem checked with 1, 2, ... sends, each search run once and kept.
 
-The choice of an engine, the estimate, the largest completed bound and `--sends auto` all read this series.
+Four parts of precede want to know how the problem behaves with fewer sends: the choice of an engine (`dispatch`), the
+estimate of a long search (`estimate`), and the largest completed bound and `--sends auto` (`deepening`). They share
+this series, so that a search with two sends is made only once. `search` returns one member, `extend` adds members
+while a long check pauses, and `extrapolate_count` predicts the size of a larger search from them.
 """
 
 from __future__ import annotations
@@ -93,6 +96,7 @@ class SearchSeries(Generic[Outcome]):
         """The bound of the small search that is running; 0 if there is none."""
         self._run = run
         self._retry_seconds: dict[tuple[int, str], float] = {}
+        """For the sends and engine of a search that `extend` has tried: it needs more time than this to try again."""
 
     def find(self, sends: int, engine: str, max_states: int | None) -> SmallSearch[Outcome] | None:
         """Return an earlier search that makes this one needless; None if there is none."""
@@ -188,6 +192,8 @@ def extrapolate_count(counts: Sequence[float], sends: int) -> float:
     known = len(counts)
     series = [1.0, *(max(1.0, count) for count in counts)]
     count, ratio = series[-1], series[-1] / series[-2]
+    # The model is ratio(k) = ratio + slope * (k^-power - known^-power). With fewer than three counts the slope cannot
+    # be measured, and is assumed. A ratio never falls below 1.
     power = 2 if known == 3 else 1
     if known >= 3:
         slope = (series[-2] / series[-3] - ratio) / ((known - 1) ** -power - known**-power)

@@ -1,6 +1,9 @@
 """Follow-up searches that detect vacuous results, in which a property holds only because little can happen.
 
-They find out whether a scenario can finish, whether a sender can be blocked, and how many sends a run can have.
+A model that never lets anyone send twice keeps causal order, but for a poor reason. So after the check proper:
+- `downgrade_unfinished_scenario` searches for one run that sends and delivers all messages of a scenario;
+- `add_sending_report` finds out how many sends a run can have, and whether a sender can be *blocked*: the model refuses
+  a send that the bound allows, and may do so for ever (a violation of SendProgress).
 """
 
 from __future__ import annotations
@@ -34,7 +37,7 @@ MAX_STATES = 1_000_000
 REDUCTION_FACTOR = 100
 """A state of a reduced search counts for this many, since the search for blocked senders is not reduced."""
 MAX_STATES_AFTER_WALKS = 50_000
-"""The same after random walks, which are chosen where the state space is too large."""
+"""Replaces `MAX_STATES` after random walks, which are chosen where the state space is too large."""
 
 OnProgress = Callable[[Progress], None] | None
 
@@ -67,10 +70,12 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
         return result
     senders = len(frozenset().union(*bounds.groups)) or bounds.processes
     allowed = bounds.sends if problem.scenario else min(bounds.sends, senders * bounds.per_process)
+    # If no send was ever refused, a run can have them all. For a scenario, a "holds" shows that one run finishes it.
     if not result.refuses_sends and (
         problem.scenario is None or any(p.verdict == Verdict.HOLDS for p in result.properties)
     ):
         return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
+    # The check has shown that this many states fit into memory, unless it ran on Spark or kept only fingerprints.
     stored = result.distinct_states if result.engine != "spark" and result.omission_probability is None else None
     stored = (stored or 0) * (REDUCTION_FACTOR if result.reduced else 1)
     max_states = MAX_STATES_AFTER_WALKS if has_walked else max(MAX_STATES, stored + 1)
@@ -144,6 +149,7 @@ class _ScenarioCompletionSearch(DepthFirstSearch):
         return self.is_finished
 
     def check_global(self, rows: Array, site_at: Callable[[int], ViolationSite]) -> None:
+        """Note whether one of these states has all deliveries. `own` has one bit for each delivery of a process."""
         own = self.space.pasts.own[self.space.locals.past[rows[:, : self.space.processes]]]
         deliveries = np.unpackbits(own.view(np.uint8), axis=2).sum(axis=(1, 2))
         self.is_finished |= bool(np.any(deliveries >= self.wanted_deliveries))
@@ -155,6 +161,7 @@ def explain_unfinished_scenario(
 ) -> str | None:
     """Return None if some run sends and delivers all messages of the scenario, and else the reason in words."""
     faultless = replace(bounds, duplicates=0, losses=0, crashes=0, restarts=0)
+    # The search without faults is smaller, and usually enough. The second attempt is skipped if it is the same.
     for attempt in dict.fromkeys((faultless, bounds)):
         space = StateSpace(calls, attempt, scenario, judge_facts=False)
         search = _ScenarioCompletionSearch.over(space, watch)

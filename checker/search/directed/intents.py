@@ -93,7 +93,9 @@ class IntentResolver:
         self.run = run
         self.script: list[Intent] = []
         self._sent: dict[int, MessageId] = {}
+        """For the `send` of each executed send intent: the message that it has become in this run."""
         self._numbers: dict[int, int] = {}
+        """For the same keys: the new value of `send`, which counts only the executed sends."""
 
     def resolve(self, intent: Intent) -> Event | None:
         """Return the event for this intent in the current run; None if its packet is not in transit."""
@@ -106,7 +108,7 @@ class IntentResolver:
         matches = _matching_packets(self.run, message, intent.sender, event.process)
         if intent.which >= len(matches):
             return None
-        if isinstance(event, ReceiveEvent) and self.run.is_short:
+        if isinstance(event, ReceiveEvent) and self.run.is_short:  # the message alone identifies the packet
             return event._replace(message=message, sender=None, place=0)
         position = self.run.place_of(matches[intent.which])
         if isinstance(event, ReceiveEvent):

@@ -1,4 +1,10 @@
-"""`precede trace shrink`: shrinks a recorded violation, then explores smaller bounds for a still smaller one."""
+"""`precede trace shrink`: shrinks a recorded violation, then explores smaller bounds for a still smaller one.
+
+`shrinking` only removes or merges parts of the given run, so it ends with a *locally minimal* one. A different run may
+be smaller. If 3 processes, 3 sends and 7 steps are left, this module model-checks 2 processes, then 2 sends, then looks
+for a shorter run within the same bound. Any violation that it finds is shrunk in turn. If all three searches finish
+without one, the run is *proved smallest*.
+"""
 
 from __future__ import annotations
 
@@ -119,7 +125,7 @@ class ShrinkResult(JobResult):
     """
 
     trace: Trace
-    before: tuple[int, ...]
+    before: tuple[int, ...]  # this and the next: the size of the run, as its numbers of the `QUANTITIES`
     after: tuple[int, ...]
     tried: int
     stopped: str | None
@@ -200,7 +206,7 @@ def shrink_trace(
     with LimitMonitor(Limits(seconds=seconds), None) as watch:
         shrinker = Shrinker(loaded, item, watch.is_interrupted, on_text)
         found = shrinker.replay(trace.bounds, trace.schedule, trace.loop)
-        before = trace.bounds.processes, *measure_run(found)[1:4]
+        before = trace.bounds.processes, *measure_run(found)[1:4]  # sends, steps and destinations
         found = shrinker.shrink(found)
     results: dict[str, SmallerRunResult] = {}
     if explore_seconds is not None and watch.reason is None:

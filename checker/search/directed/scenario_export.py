@@ -70,6 +70,7 @@ def _consistent_subsequence(receipts: list[Receipt], wanted: list[MessageId]) ->
     """Return a subsequence of `wanted` in which each message was received after all earlier ones had arrived."""
     arrived_before: dict[MessageId, frozenset[MessageId]] = {}
     for message, arrived in receipts:
+        # Of a message that is received several times, keep what had arrived before each of its receipts.
         arrived_before[message] = arrived_before.get(message, arrived) & arrived
     ordered: list[MessageId] = []
     for message in dict.fromkeys(wanted):
@@ -88,6 +89,7 @@ def _fifo_order(received: list[MessageId], sent: list[MessageId]) -> list[Messag
 
 
 def _obeys_order(receipts: list[Receipt], order: list[MessageId]) -> bool:
+    """Return whether, at each receipt, all messages that `order` puts before that message had arrived."""
     place = {message: number for number, message in enumerate(order)}
     return all(arrived.issuperset(order[: place.get(message, 0)]) for message, arrived in receipts)
 
@@ -117,16 +119,17 @@ def _waiting_messages(
     """Return the messages in transit to a process of which no copy can be received now."""
     waits = {waiting.packet for waiting in (before.waiting if before else ())}
     incoming = [packet for packet in in_transit.values() if packet.to == process]
-    free: set[MessageId] = set()
+    receivable: set[MessageId] = set()
     held_back: set[MessageId] = set()
-    queued: set[int] = set()
+    blocked_senders: set[int] = set()
     for packet in incoming:
-        is_receivable = packet.number not in waits and packet.sender not in queued
+        is_receivable = packet.number not in waits and packet.sender not in blocked_senders
         if packet.message is not None:
-            (free if is_receivable else held_back).add(packet.message)
+            (receivable if is_receivable else held_back).add(packet.message)
+        # This packet blocks those behind it on its channel: always, or under `fifo` if it can itself be received.
         if trace.bounds.channel == "fifo-delivery" or (trace.bounds.channel == "fifo" and is_receivable):
-            queued.add(packet.sender)
-    return held_back - free
+            blocked_senders.add(packet.sender)
+    return held_back - receivable
 
 
 def format_scenario(trace: Trace, file: str = "FILE") -> str:

@@ -177,7 +177,7 @@ def extract_features(walk: Walk, calls: CachedCalls) -> set[Hashable]:
             features.add(("facts", None if asserted is None else len(asserted)))
             features.add(("known", len(local.past.sent), len(local.past.required())))
     features.add(("waits", walk.waits))
-    features.update(("overtaken", *far) for far in walk.overtaking)
+    features.update(("overtaken", *measure) for measure in walk.overtaking)
     return features
 
 
@@ -226,8 +226,10 @@ def _insert_send(script: Script, bounds: Bounds, biases: Biases, rng: Random) ->
     sender = rng.choice(biases.members)
     dests = draw_destinations(bounds, sender, biases, rng)
     index = rng.randint(0, len(script))
+    # The send needs an id that no other has: theirs count from 0, so take a random negative one.
     new = Intent(SendEvent(sender, dests), -1 - rng.randrange(2**32))
     return (*script[:index], new, *script[index:]) if dests else script
 
 
 MUTATIONS: tuple[Mutation, ...] = (_truncate, _drop_event, _delay_receipt, _delay_receipt, _readdress, _insert_send)
+"""One is drawn uniformly, so `_delay_receipt` is twice as likely as the others."""

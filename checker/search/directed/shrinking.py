@@ -2,6 +2,9 @@
 
 This is delta debugging over a *script*, the run as a sequence of intents (see `intents`). The result is locally
 minimal: no single reduction makes it smaller. `minimization` explores whether any smaller run exists.
+
+A *reduction* is a function that yields *candidates*: the script with one change, such as a message or a process less.
+`Shrinker` replays each, and goes on with the first that still violates the property and is smaller (`RunSize`).
 """
 
 from __future__ import annotations
@@ -69,19 +72,24 @@ def remove_event_pairs(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     if len(script) <= MAX_LENGTH_FOR_PAIRS:
         for pair in combinations(range(len(script)), 2):
             removed = {script[index].send for index in pair if isinstance(script[index].event, SendEvent)}
-            yield bounds, tuple(i for index, i in enumerate(script) if index not in pair and i.send not in removed)
+            yield (
+                bounds,
+                tuple(
+                    intent for index, intent in enumerate(script) if index not in pair and intent.send not in removed
+                ),
+            )
 
 
 def merge_messages(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Merge two messages of one sender into one, with the destinations of both, at the position of either send."""
-    sends = [(index, i.event) for index, i in enumerate(script) if isinstance(i.event, SendEvent)]
+    sends = [(index, intent.event) for index, intent in enumerate(script) if isinstance(intent.event, SendEvent)]
     for (first, first_send), (second, second_send) in combinations(sends, 2):
         if first_send.process == second_send.process:
             event = first_send._replace(dests=first_send.dests | second_send.dests)
             for kept, removed in ((first, second), (second, first)):
                 renamed = _replace_event(script, kept, event)
                 old, new = script[removed].send, script[kept].send
-                rest = [i._replace(send=new) if i.send == old else i for i in renamed]
+                rest = [intent._replace(send=new) if intent.send == old else intent for intent in renamed]
                 yield bounds, (*rest[:removed], *rest[removed + 1 :])
 
 
@@ -148,7 +156,7 @@ def _addressees(event: Event) -> list[int]:
 
 def _eliminate_process(script: Script, removed: int, other: int | None) -> Script:
     """Drop process `removed` and close the gap in the numbers. If `other` is given, it takes over the steps."""
-    named = [p for i in script for p in (*_actors(i.event), *_addressees(i.event), i.sender or 0)]
+    named = [p for intent in script for p in (*_actors(intent.event), *_addressees(intent.event), intent.sender or 0)]
 
     def renumber(process: int) -> int:
         return process - 1 if process > removed else process
@@ -156,8 +164,16 @@ def _eliminate_process(script: Script, removed: int, other: int | None) -> Scrip
     mapping = {p: renumber(p) for p in range(1, 1 + max(named, default=1)) if p != removed}
     if other is not None:
         mapping[removed] = renumber(other)
-    lost = {i.send for i in script if isinstance(i.event, SendEvent) and not _send_survives(i.event, mapping)}
-    return tuple(_map_processes(i, mapping) for i in script if i.send not in lost and _intent_survives(i, mapping))
+    lost = {
+        intent.send
+        for intent in script
+        if isinstance(intent.event, SendEvent) and not _send_survives(intent.event, mapping)
+    }
+    return tuple(
+        _map_processes(intent, mapping)
+        for intent in script
+        if intent.send not in lost and _intent_survives(intent, mapping)
+    )
 
 
 def _send_survives(event: SendEvent, mapping: dict[int, int]) -> bool:
@@ -257,6 +273,7 @@ class Shrinker:
 
     def _apply_reduction(self, current: ViolatingRun, reduction: Reduction) -> ViolatingRun:
         """Apply one reduction repeatedly, as long as it gives a smaller violating run."""
+        # After a success, go on at the same position among the new candidates: those before it have just failed.
         start = 0
         while not self.should_stop():
             for number, smaller in enumerate(islice(reduction(current.bounds, current.script), start, None), start):

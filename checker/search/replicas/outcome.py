@@ -1,4 +1,11 @@
-"""Runs the search that suits a replica, and turns its findings into a result with a confirmed counterexample."""
+"""Runs the search that suits a replica, and turns its findings into a result with a confirmed counterexample.
+
+A *replica* is an instance of a replication library, run as an external program. If its operations broadcast updates,
+`updates` searches it; if it has a sync protocol, `sync` does. Both know a replica only by its *history*: the inputs
+that it has had, with its reply to the last. They report *findings*: the shortest violating run of each property.
+
+Each finding is executed again in a new process before it is reported, in case the program is not deterministic.
+"""
 
 from __future__ import annotations
 
@@ -94,13 +101,15 @@ def check_replicas(
         name: _confirm(problem, name, findings.best[name]) for name in names if findings.length(name) <= findings.limit
     }
     stopped = monitor.reason
+    # The search looks only at runs shorter than `limit`. If a finding has set it, longer runs were not covered.
     if stopped is None and findings.limit == max(map(findings.length, runs), default=None):
         stopped = Stopped("a replica has failed" if NO_FAILURE in runs else "every property is violated")
     if stopped is None and not runs:
         replicas.recheck_isolation()
-    unsure = sorted(remark.removeprefix(INCOMPLETE) for remark in replicas.remarks if remark.startswith(INCOMPLETE))
-    if stopped is None and unsure:
-        stopped = Stopped(unsure[0].partition(";")[0])
+    # Remarks on what could not be controlled in the program may forbid a "holds"; see `programs.control`.
+    doubts = sorted(remark.removeprefix(INCOMPLETE) for remark in replicas.remarks if remark.startswith(INCOMPLETE))
+    if stopped is None and doubts:
+        stopped = Stopped(doubts[0].partition(";")[0])
     verdicts = [_judge(problem, name, runs.get(name), findings, stopped) for name in (*problem.properties, NO_FAILURE)]
     is_sync = problem.interface.sync
     result = ReplicaResult(

@@ -1,7 +1,14 @@
 """Explores a sync protocol, in which any step may send packets: a breadth-first search of global states.
 
+A replica is an external program, so its state is known only as its *history*: the inputs that it has had, with its
+reply to the last. An input is one `line` of the protocol: an operation, a packet, or the order to reload its stored
+state. Convergence is checked in the states where nothing is in transit: all views must then be equal.
+
 A state has one history for each replica, so interleavings that give all replicas the same inputs meet in one state, and
 the program runs each history once. If the program reports a `state`, histories with equal ones count as one.
+
+Under causal delivery, a causal past counts only packets that are still in transit (`Counts`). If the past of a packet
+has 2 for the channel from P to Q, the two oldest packets there must leave before Q may receive it.
 """
 
 from __future__ import annotations
@@ -58,7 +65,9 @@ class SyncSearch:
         self._bounds, self._replicas, self._n = problem.bounds, problem.replicas, problem.bounds.processes
         self._parents: dict[State, tuple[State, Move] | None] = {}
         self._representatives: dict[tuple[int, str, str], History] = {}
+        """For a replica, a reported state and a view: the first history that had them."""
         self._outcomes: dict[History, tuple[History, list[tuple[int, bytes]]]] = {}
+        """The results of `_summarise`."""
         self._max_steps = MAX_RECEIPTS_PER_CHANNEL * self._n * (self._n - 1)
 
     @property
@@ -69,6 +78,7 @@ class SyncSearch:
     def run(self) -> None:
         """Explore the states by their distance from the start, until the end or until the monitor stops the search."""
         n, bounds, findings = self._n, self._bounds, self._findings
+        # Each replica starts with a count of 0 for each of the n * n channels.
         pasts = ((0,) * n * n if bounds.channel == "causal" else (),) * n
         spare = Faults(bounds.reloads, bounds.duplicates, bounds.losses)
         start = State(self._replicas.roots, operations=(0,) * n, channels=((),) * n * n, pasts=pasts, spare=spare)
@@ -114,6 +124,7 @@ class SyncSearch:
         return True
 
     def _list_edges(self, state: State) -> Iterator[_Edge]:
+        """Yield the steps that the bounds and channels allow. Their histories may not be answered yet."""
         bounds, n = self._bounds, self._n
         for me, history in enumerate(state.histories, 1):
             count = state.operations[me - 1]
@@ -131,7 +142,7 @@ class SyncSearch:
                     if place == 0 or bounds.channel == "unordered":
                         if state.spare.losses:
                             yield _Edge(state, Move("lose", me, line, sender), place, None)
-                        if not any(past[me - 1 :: n]):  # no packet to this replica must come first
+                        if not any(past[me - 1 :: n]):  # no packet on a channel to this replica must come first
                             yield _Edge(state, Move("receive", me, line, sender), place, history.after(line))
 
     def _follow(self, edges: list[_Edge], depth: int) -> Iterator[State]:
@@ -209,10 +220,10 @@ class SyncSearch:
         me, reply = history.me, history.reply
         require_valid_packets(history, self._n, is_sync=True)
         packets = [(self._n * (me - 1) + to - 1, receive_line(me, body)) for to, body in reply.packets]
-        same = (
+        representative = (
             history if reply.state is None else self._representatives.setdefault((me, reply.state, reply.view), history)
         )
-        return self._outcomes.setdefault(history, (same, packets))
+        return self._outcomes.setdefault(history, (representative, packets))
 
     def _enqueue(self, channels: tuple[Channel, ...], index: int, packet: tuple[bytes, Counts]) -> tuple[Channel, ...]:
         channel = (*channels[index], packet)

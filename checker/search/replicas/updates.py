@@ -4,7 +4,12 @@ A receipt sends nothing, so it matters to other replicas only if an operation fo
 a *cut*, in which each replica has just made its last operation, followed by an *extension* of each replica: receipts,
 reloads and faults. The extensions of different replicas are independent, so their numbers add and do not multiply.
 
-Sets of updates and of packets are bit masks, with one bit for each operation of the run.
+For example, after P's operation a and Q's operation b, P may receive b or not, and R may receive a and b in any order.
+The search lists these extensions for each replica alone. Convergence then compares the views of any two that have the
+same updates. The next cuts come from one extension of one replica, followed by an operation.
+
+A replica is an external program, so its state is known only as its *history*: the inputs that it has had, with its
+reply to the last. Sets of updates and of packets are bit masks, with one bit for each operation of the run.
 """
 
 from __future__ import annotations
@@ -134,6 +139,7 @@ def _list_next_steps(me: int, known: Knowledge, packets: tuple[Packet, ...], may
     for index, packet in enumerate(packets):
         receipt = Move("receive", me, packet.number, packet.sender)
         informed = known.learn(packet.carries, packet.past, packet.bit)
+        # A packet that was taken before can only come as a duplicate. A new one must wait for those in its `after`.
         if known.taken & packet.bit:
             yield _NextStep(index, receipt, informed, FAULT_OF_MOVE["duplicate"], cost=2)
         elif not packet.after & ~known.taken:
@@ -186,6 +192,7 @@ class UpdateSearch:
                     self.states += 1
                     self._check(cut, branches)
                     for successor in self._list_successors(cut, branches):
+                        # Cuts in which each replica has made the same moves differ only in their interleaving.
                         following.setdefault(successor.pasts, successor)
             level = list(following.values())
 
@@ -233,9 +240,11 @@ class UpdateSearch:
         for cut, branches in batch if self._replicas.has_failed else ():
             for me, (extensions, histories, operations) in enumerate(branches, 1):
                 pairs = zip(extensions, histories, strict=True)
-                runs += [_linearise(cut, one) for one, history in pairs if history.reply.error is not None]
-                failed = [(one, name) for one, name, history in operations if history.reply.error is not None]
-                runs += [[*_linearise(cut, one), Move("operation", me, name)] for one, name in failed]
+                runs += [_linearise(cut, extension) for extension, history in pairs if history.reply.error is not None]
+                failed = [
+                    (extension, name) for extension, name, history in operations if history.reply.error is not None
+                ]
+                runs += [[*_linearise(cut, extension), Move("operation", me, name)] for extension, name in failed]
         if runs:
             run = min(runs, key=len)
             self._findings.add(NO_FAILURE, len(run), (run[-1].replica,), lambda: run)
@@ -313,9 +322,12 @@ class UpdateSearch:
         changes_view, sends = history.reply.view != history.parent.reply.view, history.reply.update is not None
         self._findings.operations.add(name)
         self._findings.has_changed_view |= changes_view
+        # Each replica has `bounds.sends` bits, one for each of its operations.
         bit = 1 << ((me - 1) * bounds.sends + number)
         own_packets = ((1 << bounds.sends) - 1) << ((me - 1) * bounds.sends)
         after = {"causal": known.taken, "fifo": known.taken & own_packets}.get(bounds.channel, 0)
+        # A snapshot sends all that the replica has, and a batch all its own updates. Any other operation is a new
+        # update itself, unless it does nothing.
         if name in interface.snapshots:
             carries, past = known.settled, known.past
         elif name in interface.batches:
