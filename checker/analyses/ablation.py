@@ -3,6 +3,9 @@
 A *labelled step* consists of the statements that the model's source marks with one label. Steps can be redundant with
 each other: removing one is harmless, but removing all is not. `add_joint_purposes` finds these. `AblationReport` runs a
 whole ablation, and reports it as a table, as JSON and as trace files.
+
+For example, if a model violates CausalOrder once its wait condition is removed, the *purpose* of that step is safety.
+The *baseline* is the search with all steps. `step_removal` says what removing a statement means.
 """
 
 from __future__ import annotations
@@ -163,6 +166,7 @@ class Ablation:
         self, baseline: Result, on_progress: Callable[[str, Progress], None] | None = None
     ) -> Iterator[AblationResult]:
         """Remove each step in turn, in source order. After Ctrl-C the remaining steps are reported as unknown."""
+        # A step that the baseline never executed cannot change anything, so it needs no search.
         fired = {count.label: count for count in baseline.labels or ()}
         interrupted = is_interrupt(baseline.stopped)
         for step in self.steps:
@@ -190,6 +194,7 @@ class Ablation:
             calls = self._load_ablated(ablated.code)
             result = self._explore(calls, report, self.limits)
         except ModelError as error:
+            # A variable without a value is an artefact of the removal, and says nothing about the algorithm.
             if isinstance(error.__cause__, UnboundLocalError):
                 reason = format_exception(error.__cause__)
                 return AblationResult(step, None, note=f"cannot be taken out mechanically: {reason}{remaining}")
@@ -212,6 +217,7 @@ class Ablation:
             return AblationResult(step, (PURPOSE_RUNNING,), note=note, distinct_states=1)
         violated = [p.name for p in result.properties if p.verdict == "violated"]
         purposes = tuple(dict.fromkeys(PURPOSES.get(name, name) for name in violated))
+        # A property is `empty` if it had nothing to check: without the step, the model no longer does its work.
         if not purposes and (empty := next((p.note for p in result.properties if p.empty), None)):
             return AblationResult(step, (PURPOSE_RUNNING,), result.properties, f"{empty}{remaining}", calls=calls)
         undecided = any(p.verdict == "incomplete" and not p.empty for p in result.properties)

@@ -199,8 +199,12 @@ def compute_cells(
 
         try:
             result = _explore(loaded, bound, show)
-            no_op = bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == "holds"
-            faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), show) if no_op else None
+            # In a rendezvous a fault may find no packet to act on. If a search without the fault has just as many
+            # transitions, "holds" would say nothing about it.
+            may_be_vacuous = (
+                bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == "holds"
+            )
+            faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), show) if may_be_vacuous else None
         except UsageError as error:  # the model has no self-addressed messages, or none that its send can deliver
             if bound.self_addressed == SELF_ADDRESSING_MODES[0]:
                 raise

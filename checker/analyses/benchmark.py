@@ -212,27 +212,34 @@ def table_rows(measurements: Sequence[Measurement], defaults: Sequence[Timing] =
 
     `times TLC` is TLC's time divided by precede's.
     """
-    seconds = {(m.model, m.tool.split()[0]): m.seconds for m in measurements if m.tool != "precede"}
+    seconds = {
+        (measured.model, measured.tool.split()[0]): measured.seconds
+        for measured in measurements
+        if measured.tool != "precede"
+    }
     peers = list(dict.fromkeys(peer for _, peer in seconds))
 
-    def compare(model: str, own: float | None) -> list[str]:
-        return [f"{seconds[model, peer] / own:.1f}" if own and (model, peer) in seconds else "" for peer in peers]
+    def compare(model: str, own_seconds: float | None) -> list[str]:
+        return [
+            f"{seconds[model, peer] / own_seconds:.1f}" if own_seconds and (model, peer) in seconds else ""
+            for peer in peers
+        ]
 
     times = [f"times {peer}" for peer in peers]
     rows = [["", "", "distinct states", "seconds", "states/s", *times, "peak memory", "bytes/state"]]
-    for m in measurements:
-        for t in defaults if m.tool == "precede" else ():
-            if t.case == m.model:
-                ratios, memory = compare(t.case, t.seconds), format_bytes(t.peak_memory_bytes or 0)
-                rows.append([t.case, "default engine", "", f"{t.seconds:,.1f}", "", *ratios, memory, ""])
+    for measured in measurements:
+        for default in defaults if measured.tool == "precede" else ():
+            if default.case == measured.model:
+                ratios, memory = compare(default.case, default.seconds), format_bytes(default.peak_memory_bytes or 0)
+                rows.append([default.case, "default engine", "", f"{default.seconds:,.1f}", "", *ratios, memory, ""])
         rows.append([
-            m.model,
-            m.tool,
-            f"{m.distinct_states:,}",
-            f"{m.seconds:,.1f}",
-            f"{m.states_per_second:,.0f}",
-            *compare(m.model, m.seconds if m.tool == "precede" else None),
-            "" if m.peak_memory_bytes is None else format_bytes(m.peak_memory_bytes),
-            "" if m.bytes_per_state is None else f"{m.bytes_per_state:.0f}",
+            measured.model,
+            measured.tool,
+            f"{measured.distinct_states:,}",
+            f"{measured.seconds:,.1f}",
+            f"{measured.states_per_second:,.0f}",
+            *compare(measured.model, measured.seconds if measured.tool == "precede" else None),
+            "" if measured.peak_memory_bytes is None else format_bytes(measured.peak_memory_bytes),
+            "" if measured.bytes_per_state is None else f"{measured.bytes_per_state:.0f}",
         ])  # fmt: skip
     return rows

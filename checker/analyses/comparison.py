@@ -3,6 +3,11 @@
 The engine explores their product (`product_model`); the two algorithms are the *sides* "a" and "b". A *fact* is a
 model's assertion that a message must still reach a destination. A *copy* is a packet to one destination. Sizes are
 measured in bytes, and in the abstract *units* of the algorithm's paper. A run is *joint* if both algorithms allow it.
+
+The comparison is an ordinary model check of the product. `Recorder` states each kind of difference as a property, such
+as "no more bytes in a", so that a counterexample is a shortest run in which side a has the larger packet. Two further
+properties always hold, and only count. Where one side delivers a packet that the other makes wait, the product enters
+the state `Diverged`.
 """
 
 from __future__ import annotations
@@ -134,7 +139,7 @@ def common_load(*models: LoadedModel) -> str:
     if {"unicast", "broadcast"} <= set(made_for):
         conflict = " and ".join(f"{made_for[load]} is made for {load}" for load in ("unicast", "broadcast"))
         raise UsageError(f"{conflict}: choose --dests")
-    return min(made_for, key=lambda load: load == "multicast")
+    return min(made_for, key=lambda load: load == "multicast")  # multicast only if all models support it
 
 
 def common_channel(*models: LoadedModel) -> str:
@@ -229,7 +234,7 @@ class Recorder:
             return None
         if (key := (measure, id(item))) not in self._cache:
             pair = Pair(*(self._measure_side(measure, side, item) for side in SIDES))
-            self._cache[key] = None if None in pair else pair, item
+            self._cache[key] = (None if None in pair else pair), item
         return self._cache[key][0]
 
     def _measure_side(self, measure: str, side: str, item: Packet | Pair) -> frozenset[Fact] | int | None:
@@ -281,6 +286,7 @@ class Recorder:
         )
 
     def _count_if_exact(self, count: int) -> int | None:
+        """Return the count, or None if it may include unreachable cases. A count of 0 is always exact."""
         return count if self.all_reachable or not count else None
 
     def _compare_measure(self, measure: str, runs: dict[str, Schedule]) -> MeasureComparison | None:

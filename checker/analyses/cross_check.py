@@ -292,6 +292,7 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
         ours = model_check(replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), run.on_progress)
         ours = replace(ours, notes=(*ours.notes, *problem.notes))
         sets, left_out = _compare_state_sets(run, ours, tlc, dump) if compares_states else (None, None)
+    # A marked module may merge states that Python tells apart, so the counts may differ without a disagreement.
     is_coarser = any(COARSER_MARKER in text for text in (run.specification.modules or {}).values())
     tlc = replace(align_vacuity(ours, tlc), is_coarser=is_coarser)
     lines: list[Text | str] = [*format_comparison(ours, tlc, sets)]
@@ -329,7 +330,7 @@ def _compare_state_sets(
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
         if written != tlc.distinct_states:
             raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
-        if not sets.equal and sets.strays_ours:
+        if not sets.equal and sets.strays_ours:  # strays are states that only one side has
             sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.strays_ours))
         graph = dump.with_name("graph.dot")
         if not sets.equal and sets.strays_tlc and run.explore_all(graph=graph).complete:

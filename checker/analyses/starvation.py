@@ -8,6 +8,11 @@ transit at its start can be received any more, and each process with a continuou
 A run with infinitely many rounds is fair. The search goes round by round, through all schedules. It uses a small
 `TransitionSystem` of the processes and channels alone, without causal pasts or faults. An *internal* step is one that a
 process takes on its own, and a *joint* step is taken by all processes together.
+
+`_StarvationSearch` first lists every reachable state in which a wanted send does not leave at once. From these it
+explores one round, drops the runs in which the message leaves, and so gets the start states of the next round. The
+number of rounds until no state is left is the longest silence. If the set of start states repeats, or nothing can
+happen in one of them, the silence is endless.
 """
 
 from __future__ import annotations
@@ -127,7 +132,8 @@ class TransitionSystem:
 
     def iter_receivable(self, current: SystemState) -> Iterator[InTransit]:
         """Yield the packets that both the model and the channel allow to be received now."""
-        closed = None
+        # With FIFO, the packets of a channel are adjacent, oldest first, and one may hold back those behind it.
+        closed = None  # the channel (sender, to) whose remaining packets are held back
         for transit in current.network:
             if transit[:2] != closed:
                 is_ready = bool(self._on_packet(current.states[transit.to - 1], transit.packet))
@@ -302,7 +308,7 @@ class _StarvationSearch:
             for state in starts:
                 if state.later <= self.later and self.is_round_over(state):  # at its start: nothing can happen
                     self.record_silence(state, starts, inf)
-                    self.later = state.later - 1
+                    self.later = state.later - 1  # with this many sends or more, the answer is known: endless
             starts = self.explore_round({state: path for state, path in starts.items() if state.later <= self.later})
 
     def record_silence(self, state: WaitingState, paths: dict[WaitingState, EventList], rounds: float) -> None:
@@ -338,7 +344,7 @@ class _StarvationSearch:
             self.count_state(len(queue))
             others = [p for p in self.system.processes if p != state.message.sender and state.later < self.later]
             for move in self.system.iter_transitions(state.system, others):
-                if state.message in move.messages:
+                if state.message in move.messages:  # the silence ends
                     continue
                 moved = self.apply_transition(state, move)
                 for after, path in self.attempt_send(moved, EventList(move.event, paths[state])):
@@ -367,6 +373,7 @@ class _StarvationSearch:
         sends = list(self.system.iter_sends(state.system, p, dests)) if state.system.sent[p - 1] < number else []
         if not sends:
             return [(state, path)]
+        # The model accepts the send but only queues the message. This send is not one of the others' `later` sends.
         queued = [(self.apply_transition(state, m), m.event) for m in sends if state.message not in m.messages]
         return [(after._replace(later=state.later), EventList(event, path)) for after, event in queued]
 
@@ -374,6 +381,7 @@ class _StarvationSearch:
         return not state.owing and not any(transit.is_old for transit in self.system.iter_receivable(state.system))
 
     def start_round(self, state: WaitingState) -> WaitingState:
+        """Mark every packet in transit as old, and let every process with an enabled internal step owe one."""
         network = tuple(InTransit(sender, to, packet, True) for sender, to, packet, _ in state.system.network)
         owing = self.system.active_processes(state.system)
         return state._replace(system=state.system._replace(network=network), owing=owing)

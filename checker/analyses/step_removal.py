@@ -143,20 +143,22 @@ def _disable_assignment(node: ast.Assign | ast.AnnAssign, function: Function) ->
     bound = _names_bound_before(node, function)
     targets = node.targets if isinstance(node, ast.Assign) else [node.target]
     parts = [part for target in targets for part in _flatten_targets(target)]
-    new = [p for p in parts if isinstance(p, ast.Name) and p.id not in bound]
-    if not new:
+    unbound = [p for p in parts if isinstance(p, ast.Name) and p.id not in bound]
+    # Three cases follow: every target has a value already, none has, or some have.
+    if not unbound:
         return _wrap_in_if_false(node)
-    if len(new) == len(parts):
+    if len(unbound) == len(parts):
+        # A first assignment must stay. But in `step = None if late else ...; return step`, the wait can be disabled.
         results = [n.value for n in _walk_scope(function.body) if isinstance(n, ast.Return)]
         returned = {result.id for result in results if isinstance(result, ast.Name)}
-        if (step := _disable_wait(node.value)) is not None and returned >= {p.id for p in new}:
+        if (step := _disable_wait(node.value)) is not None and returned >= {p.id for p in unbound}:
             changed = deepcopy(node)
             changed.value = step
             return changed
-        raise _CannotRemove(f"{' and '.join(p.id for p in new)} has no value before it")
+        raise _CannotRemove(f"{' and '.join(p.id for p in unbound)} has no value before it")
     changed = deepcopy(node)
     for target in changed.targets if isinstance(changed, ast.Assign) else []:
-        _discard_targets(target, {p.id for p in new})
+        _discard_targets(target, {p.id for p in unbound})
     return changed
 
 

@@ -103,7 +103,7 @@ def run_event_loop(
         is_send, subject, now = False, -1, np.inf  # the subject is the message that is sent, or the arriving packet
         if at < len(events):
             is_send = events[at] >= 0
-            subject = events[at] if is_send else ~events[at]
+            subject = events[at] if is_send else ~events[at]  # the arrival of copy c is stored as ~c
             now = schedule.sent[subject] if is_send else schedule.arrived[subject]
         if queues.heap_size[0] > 0 and queues.heap_time[0] < now:  # a signal arrives before the next scheduled event
             is_send, now = False, queues.heap_time[0]

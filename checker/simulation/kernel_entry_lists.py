@@ -183,7 +183,7 @@ def merge_on_delivery(lists: EntryLists, schedule: Schedule, j: int, i: int, m: 
     carried_keys, carried_sets = entries_of_message(lists, slot)
     merged = spare_buffer(lists, j)
     own_key, Dests = make_key(i, schedule.number[m]), schedule.mask[m]
-    x = y = size = 0
+    x = y = size = 0  # positions in the local, the carried and the merged list
     for s in range(schedule.processes):
         x_end, y_end = skip_sender(local_keys, x, s), skip_sender(carried_keys, y, s)
         if size + (x_end - x) + (y_end - y) + 2 >= lists.key.shape[2]:
@@ -234,6 +234,7 @@ def merge_sender_entries(
             x += 1
             continue
         key = carried_keys[y]
+        # Skip the stored entries that the copy to j would not carry. The newest of a sender is always carried.
         if y == len(carried_keys) - 1 or is_carried(carried_sets[y], Dests, j, is_ks):
             if x < len(local_keys) and local_keys[x] == key:
                 for w in range(len(Dests)):

@@ -118,7 +118,7 @@ def prs_send(state: PRS, schedule: Schedule, out: RunOutput, i: int, m: int, slo
         d = schedule.dest[c]
         own = count_positive(state.CB[i, d]) if state.omits else 0
         out.units[c] = pairs + own
-        out.bytes[c] = 6 * (pairs + own)
+        out.bytes[c] = 6 * (pairs + own)  # 2 for the sender, 4 for the message number
         if not state.unites:
             clear_array(state.CB[i, d])
         state.CB[i, d, i] = schedule.number[m]

@@ -81,6 +81,7 @@ def simulate(
         before = time.process_time()
         run_event_loop.prepare((state, schedule, tracker, out, queues))  # compiling is no cost of the algorithm
         begun += time.process_time() - before
+        # Run the events piece by piece. After any piece but the last, UNDELIVERED only means "not finished yet".
         for start, stop in pairwise([0, *pauses, len(schedule.events)]):
             code = run_event_loop(state, schedule._replace(events=schedule.events[start:stop]), tracker, out, queues)
             if code != UNDELIVERED:
@@ -102,9 +103,10 @@ def simulate(
 
 def most_in_transit(schedule: Schedule) -> int:
     """Return the largest number of messages with a copy in transit at one time."""
-    last = np.maximum.reduceat(schedule.arrived, schedule.first[:-1]) if len(schedule.sent) else np.zeros(0)
-    gone = np.searchsorted(np.sort(last), schedule.sent)
-    return int((np.arange(1, len(schedule.sent) + 1) - gone).max(initial=0))
+    last_arrivals = np.maximum.reduceat(schedule.arrived, schedule.first[:-1]) if len(schedule.sent) else np.zeros(0)
+    # At the k-th send, k messages are sent, and `arrived_before` of them have completely arrived.
+    arrived_before = np.searchsorted(np.sort(last_arrivals), schedule.sent)
+    return int((np.arange(1, len(schedule.sent) + 1) - arrived_before).max(initial=0))
 
 
 def _allocate_output(schedule: Schedule, signals: int, detailed: bool) -> RunOutput:

@@ -77,6 +77,7 @@ def null_unmeasured(row: dict[str, Any], algorithm: str | None, truth: str) -> d
     missing = [name for name, counting in COMPONENT_METRICS.items() if algorithm not in (None, *counting)]
     missing += PER_SEND_METRICS if not row["sends"] else ()
     missing += FALSE_WAIT_METRICS if truth == "none" else ()
+    # A negative size means that the model reports none.
     missing += [name for size in ("units", "bytes") if row[size] is not None and row[size] < 0
                 for name in (size, f"{size}_most")]  # fmt: skip
     missing += ["bytes_per_send"] if row["bytes"] is None or row["bytes"] < 0 else []
@@ -90,6 +91,7 @@ def compute_run_metrics(
 
     For `truth` and `algorithm`, see `null_unmeasured`.
     """
+    # Metrics per copy cover the measured copies. Metrics per send cover the window in which all processes are measured.
     is_measured = schedule.measured
     count = int(is_measured.sum())
     start, stop = schedule.window
@@ -101,6 +103,7 @@ def compute_run_metrics(
     waits_falsely = outcome.free_since[is_measured] >= 0
     false_wait = np.where(waits_falsely, outcome.delivered[is_measured] - outcome.free_since[is_measured], 0.0)
     is_delivered = outcome.delivered[is_measured] >= 0
+    # A copy that is delivered at the very moment when it may be has not waited falsely.
     waits_falsely &= (false_wait > 0) | ~is_delivered
     window_signals = (outcome.signal_times[:, 0] >= start) & (outcome.signal_times[:, 0] <= stop)
     filled, ids, constraints, senders = (float(x) / count for x in outcome.parts)

@@ -78,23 +78,29 @@ def _sa_tables(rows: ResultRows) -> list[Table]:
 
 def _sa_group_tables(group: str, rows: ResultRows) -> list[Table]:
     """Return the tables on the four open questions of Sanchez and Alvarez, for one mean delay."""
+    # K is the number of matrix entries above which SA sends extra messages. The names do not depend on n, so any n
+    # serves.
     headings = ["n", *(f"K = {name}" for name in sa_thresholds(4))]
-    extras, largest = [headings], [headings]
-    volume, lost = [[*headings, "ks", "jang", "rst"]], [[*headings, "rst, any wait"]]
+    signals, largest = [headings], [headings]
+    control_bytes, false_waits = [[*headings, "ks", "jang", "rst"]], [[*headings, "rst, any wait"]]
     for n in rows.values("processes"):
         here = rows.where(processes=n)
         by_threshold = [here.where(algorithm="sa", thresholds=list(K)) for K in sa_thresholds(n).values()]
         ks, jang, rst = (here.where(algorithm=name) for name in ("ks", "jang", "rst"))
         compared = [*by_threshold, ks, jang, rst]
-        extras.append([str(n), *(_format_mean(x, "signals_per_send", 3) for x in by_threshold)])
-        volume.append([str(n), *(_format_mean(x, statistics.bytes_with_signals, 1) for x in compared)])
-        largest.append([str(n), *(str(max((r["units_most"] for r in x.rows), default="")) for x in by_threshold)])
-        lost.append([str(n), *(_format_mean(x, false_wait_ms) for x in by_threshold), _format_mean(rst, wait_ms)])
+        signals.append([str(n), *(_format_mean(runs, "signals_per_send", 3) for runs in by_threshold)])
+        control_bytes.append([str(n), *(_format_mean(runs, statistics.bytes_with_signals, 1) for runs in compared)])
+        largest.append(
+            [str(n), *(str(max((row["units_most"] for row in runs.rows), default="")) for runs in by_threshold)]
+        )
+        false_waits.append(
+            [str(n), *(_format_mean(runs, false_wait_ms) for runs in by_threshold), _format_mean(rst, wait_ms)]
+        )
     return [
-        Table(f"C-SA-FW1: extra messages for each send ({group})", extras),
-        Table(f"C-SA-FW2: control bytes for each send, extra messages included ({group})", volume),
+        Table(f"C-SA-FW1: extra messages for each send ({group})", signals),
+        Table(f"C-SA-FW2: control bytes for each send, extra messages included ({group})", control_bytes),
         Table(f"Largest matrix on a message, in entries ({group})", largest),
-        Table(f"C-SA-FW4: milliseconds that a copy waits for extra messages only ({group})", lost),
+        Table(f"C-SA-FW4: milliseconds that a copy waits for extra messages only ({group})", false_waits),
     ]
 
 
@@ -108,7 +114,9 @@ def _gk_tables(rows: ResultRows) -> list[Table]:
                     here = rows.where(group=group, load=load, processes=n, dependence=share)
                     gk, rst = here.where(algorithm="gk"), here.where(algorithm="rst")
                     if len(gk) and len(rst):
-                        cells = [_format_mean(x, f, d) for f, d in _GK_METRICS for x in (gk, rst)]
+                        cells = [
+                            _format_mean(runs, metric, digits) for metric, digits in _GK_METRICS for runs in (gk, rst)
+                        ]
                         table.append([str(n), f"{share:g}", *cells, _format_wait_ratio(gk, rst)])
             tables.append(Table(f"GK-20: what semantic order gains, {load}, {group}", table))
     return tables

@@ -6,6 +6,8 @@ process, oldest first. Among several steps the first is taken (internal steps ta
 as they are enabled; joint steps of all processes (view changes) never do. For the cross-check, each copy's control
 information is encoded as triples of integers and hashed to the *digest* that the kernels compute. A *copy* is a message
 on its way to one destination, a *signal* is a control message, and a *kernel* is a compiled algorithm.
+
+Throughout, `p` is a process (from 1), `m` a message and `c` a copy; the last two are indices into the `Schedule`.
 """
 
 from __future__ import annotations
@@ -76,6 +78,8 @@ class PastTracker:
         return not self.before[m] & self.outstanding[p - 1]
 
 
+# The functions below list the same triples as the `*_digest` function of each kernel. The order does not matter, since
+# their hashes are summed. `k` is a sender and `d` a destination; the other names are those of the models.
 Triple = tuple[int, int, int]
 DIGEST_MODULUS = 2**64
 
@@ -224,31 +228,34 @@ class Simulation:
 
     def run(self) -> Outcome:
         """Run the whole schedule. Raises ModelError if a copy is never delivered."""
-        outcome, s = self.run_with_violations()[0], self.schedule
+        outcome, schedule = self.run_with_violations()[0], self.schedule
         if (self.delivered < 0).any():
             c = int(np.flatnonzero(self.delivered < 0)[0])
-            what = f"{s.sender[s.message[c]] + 1}.{s.number[s.message[c]]} at {s.dest[c] + 1}"
+            m = schedule.message[c]
+            what = f"{schedule.sender[m] + 1}.{schedule.number[m]} at {schedule.dest[c] + 1}"
             raise ModelError(f"{self.model.title}: {what} was never delivered")
         return outcome
 
     def run_with_violations(self) -> tuple[Outcome, Violations]:
         """Run the schedule and count violations. `is_cut_off` says whether `MAX_PACKETS_PER_COPY` ended it."""
-        begun, s = time.process_time(), self.schedule
-        sends, m = len(s.sent), 0
-        for p in range(1, s.processes + 1):
+        begun, schedule = time.process_time(), self.schedule
+        sends, m = len(schedule.sent), 0
+        for p in range(1, schedule.processes + 1):
             self.set_timer(0.0, p)
-        while m < sends or (self.network and (len(self.order) < len(s.dest) or self.packets_in_transit)):
-            if m < sends and (not self.network or s.sent[m] <= self.network[0].time):
-                self.queued[s.sender[m]].append(m)
-                self.advance(float(s.sent[m]), int(s.sender[m]) + 1)
+        # After the last send, go on while a copy is undelivered or a message is in transit; signals and timers alone
+        # might never end.
+        while m < sends or (self.network and (len(self.order) < len(schedule.dest) or self.packets_in_transit)):
+            if m < sends and (not self.network or schedule.sent[m] <= self.network[0].time):
+                self.queued[schedule.sender[m]].append(m)
+                self.advance(float(schedule.sent[m]), int(schedule.sender[m]) + 1)
                 m += 1
             else:
                 now, _, transit = heapq.heappop(self.network)
                 self.arrive(now, transit)
-            if self.transmitted > MAX_PACKETS_PER_COPY * (len(s.dest) + 10):
+            if self.transmitted > MAX_PACKETS_PER_COPY * (len(schedule.dest) + 10):
                 self.is_cut_off = True
                 break
-        violations = Violations(self.too_early, self.duplicates, len(s.dest) - len(self.order))
+        violations = Violations(self.too_early, self.duplicates, len(schedule.dest) - len(self.order))
         return self.build_outcome(time.process_time() - begun), violations
 
     def set_timer(self, now: float, p: int) -> None:
@@ -275,15 +282,15 @@ class Simulation:
         """Perform the first queued send of p if the model allows it; return whether it did."""
         if not self.queued[p - 1]:
             return False
-        s, m = self.schedule, self.queued[p - 1][0]
-        dests = frozenset(int(d) + 1 for d in s.dest[s.first[m] : s.first[m + 1]])
-        message = Message(p, int(s.number[m]), dests)
+        schedule, m = self.schedule, self.queued[p - 1][0]
+        dests = frozenset(int(d) + 1 for d in schedule.dest[schedule.first[m] : schedule.first[m + 1]])
+        message = Message(p, int(schedule.number[m]), dests)
         step = self.choose_send_step(self.pure.call("send", self.states[p - 1], message), p, m)
         if step is None:
             return False
         self.queued[p - 1].pop(0)
-        for c in range(s.first[m], s.first[m + 1]):
-            self.copy_of[p, message.number, int(s.dest[c]) + 1] = c
+        for c in range(schedule.first[m], schedule.first[m + 1]):
+            self.copy_of[p, message.number, int(schedule.dest[c]) + 1] = c
         self.sent_as[message[:2]] = len(self.sent_as)
         self.pasts.record_send(p, m)
         self.apply_step(now, p, step, m)
@@ -396,7 +403,7 @@ class Simulation:
         self.pasts.record_delivery(p, c)
 
     def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
-        """Put a packet into the network, and record its size."""
+        """Put a packet into the network, and record its size. `m` is the message that this step sends, or -1."""
         channel = (packet.sender - 1) * self.schedule.processes + packet.to - 1
         c = self.copy_of.get((*packet.message[:2], packet.to), -1) if isinstance(packet, Packet) else -1
         if c >= 0 and c in self.under_way:  # a copy that is transmitted again counts as a signal

@@ -7,6 +7,7 @@ is a message on its way to one destination. RST, the baseline algorithm, attache
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -98,9 +99,9 @@ def fit_exponent(sizes: Sequence[int], means: Sequence[float]) -> float:
 
 def find_crossing(sizes: Sequence[int], ratios: Sequence[float]) -> float | None:
     """Return the size at which the ratio first rises through 1, by linear interpolation; None if it never does."""
-    for (n, r), (m, s) in zip(zip(sizes, ratios, strict=True), zip(sizes[1:], ratios[1:], strict=True), strict=False):
-        if r < 1 <= s:
-            return n + (m - n) * (1 - r) / (s - r)
+    for (size, ratio), (next_size, next_ratio) in pairwise(zip(sizes, ratios, strict=True)):
+        if ratio < 1 <= next_ratio:
+            return size + (next_size - size) * (1 - ratio) / (next_ratio - ratio)
     return None
 
 

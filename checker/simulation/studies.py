@@ -109,26 +109,26 @@ class StudySettings:
         return found
 
 
-def _jang_points(s: StudySettings) -> Iterator[Point]:
+def _jang_points(settings: StudySettings) -> Iterator[Point]:
     """Yield the experiment of Jang's Section 6.2, and its variations of the parameters left open there."""
     for name, n, load in product(("rst", "prs", "jang"), SIZES, LOADS):
-        yield from with_seeds([Point("jang", BASE_GROUP, name, s.make_workload(n, load=load))], s.seeds)
+        yield from with_seeds([Point("jang", BASE_GROUP, name, settings.make_workload(n, load=load))], settings.seeds)
         for group, changes in VARIATIONS.items():
             if load == "multicast" or "destinations" not in changes:
-                point = Point("jang", group, name, s.make_workload(n, MAX_VARIATION_SCALE, load=load, **changes))
-                yield from with_seeds([point], min(s.seeds, MAX_VARIATION_SEEDS))
+                point = Point("jang", group, name, settings.make_workload(n, MAX_VARIATION_SCALE, load=load, **changes))
+                yield from with_seeds([point], min(settings.seeds, MAX_VARIATION_SEEDS))
 
 
-def _prs_points(s: StudySettings) -> Iterator[Point]:
+def _prs_points(settings: StudySettings) -> Iterator[Point]:
     """Yield Jang's experiment with one group per PRS variant (reading J-19), and RST and Jang as the base group."""
     for n in SIZES:
         for load in LOADS:
-            work = s.make_workload(n, MAX_VARIATION_SCALE, load=load)
+            work = settings.make_workload(n, MAX_VARIATION_SCALE, load=load)
             points = [Point("prs", BASE_GROUP, name, work) for name in ("rst", "jang")]
             for form in PRS_VARIANTS:
                 changed = tuple(reading for reading in form if not reading.endswith("a"))
                 points.append(Point("prs", " ".join(form), "prs", work, readings=changed))
-            yield from with_seeds(points, s.seeds)
+            yield from with_seeds(points, settings.seeds)
 
 
 def sa_thresholds(n: int) -> dict[str, tuple[int, ...]]:
@@ -137,33 +137,35 @@ def sa_thresholds(n: int) -> dict[str, tuple[int, ...]]:
     return {"n+1": (n + 1,), "2n": (2 * n,), "n^2/2": (max(n + 1, n * n // 2),), "n^2": (n * n,), "mixed": mixed}
 
 
-def _sa_points(s: StudySettings) -> Iterator[Point]:
+def _sa_points(settings: StudySettings) -> Iterator[Point]:
     """Yield the points for the open questions of Sanchez and Alvarez (C-SA-FW1 to 4): unicasts, as in their paper."""
     for n in SA_SIZES:
         for delay in (0.1, 1.0):
-            load = s.make_workload(n, MAX_VARIATION_SCALE, load="unicast", delay=delay)
+            load = settings.make_workload(n, MAX_VARIATION_SCALE, load="unicast", delay=delay)
             group = f"delay {delay:g} s"
             points = [Point("sa", group, name, load) for name in ("ks", "rst", "jang")]
             points += [Point("sa", group, "sa", load, "causal", K) for K in sa_thresholds(n).values()]
-            yield from with_seeds(points, s.seeds)
+            yield from with_seeds(points, settings.seeds)
 
 
-def _gk_points(s: StudySettings) -> Iterator[Point]:
+def _gk_points(settings: StudySettings) -> Iterator[Point]:
     """Yield points that compare semantic with causal order (GK-20), varying the share of dependent sends."""
     for n, load, delay, share in product(GK_SIZES, LOADS, (0.1, 1.0), DEPENDENCE_SHARES):
-        work = s.make_workload(n, MAX_VARIATION_SCALE, load=load, delay=delay, channel="fifo", dependence=share)
+        work = settings.make_workload(n, MAX_VARIATION_SCALE, load=load, delay=delay, channel="fifo", dependence=share)
         both = [Point("gk", f"delay {delay:g} s", name, work, "semantic") for name in ("gk", "rst")]
-        yield from with_seeds(both, s.seeds)
+        yield from with_seeds(both, settings.seeds)
 
 
-def _ks_points(s: StudySettings) -> Iterator[Point]:
+def _ks_points(settings: StudySettings) -> Iterator[Point]:
     """Yield points for the overhead of KS and others relative to RST, and for KS and Jang with many processes."""
     for (group, delay), n, load in product(DELAY_GROUPS.items(), SIZES, LOADS):
-        work = s.make_workload(n, MAX_VARIATION_SCALE, load=load, delay=delay)
-        yield from with_seeds([Point("ks", group, name, work) for name in ("ks", "jang", "prs", "ses")], s.seeds)
+        work = settings.make_workload(n, MAX_VARIATION_SCALE, load=load, delay=delay)
+        yield from with_seeds([Point("ks", group, name, work) for name in ("ks", "jang", "prs", "ses")], settings.seeds)
     for n, load in product(LARGE_SIZES, LOADS):
-        work = replace(s.make_workload(n, MAX_VARIATION_SCALE, load=load), **LARGE_COPIES[load, n])
-        yield from with_seeds([Point("ks", "large", name, work) for name in ("ks", "jang")], min(s.seeds, LARGE_SEEDS))
+        work = replace(settings.make_workload(n, MAX_VARIATION_SCALE, load=load), **LARGE_COPIES[load, n])
+        yield from with_seeds(
+            [Point("ks", "large", name, work) for name in ("ks", "jang")], min(settings.seeds, LARGE_SEEDS)
+        )
 
 
 LARGE_COPIES: dict[tuple[str, int], dict[str, Any]] = {

@@ -1,6 +1,10 @@
 """Generate simulation workloads: who sends when and to whom, and when each copy (a message to one destination) arrives.
 
 A `Workload` holds the parameters. Its `Schedule` is drawn once from the seed, and is the same for every algorithm.
+
+`generate_schedule` draws more sends than it expects to need (`_draw_sends`), and cuts the run off once every process
+has received its warm-up and measured copies (`_truncate_schedule`). Throughout, `n` is the number of processes, `i` is
+a sender, and `chosen` has the destinations of each send: one number for a unicast, else a row of n Booleans.
 """
 
 from __future__ import annotations
@@ -208,16 +212,16 @@ def _draw_sends(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any],
     for i in range(n):
         stream = partial(make_stream, load.seed, i)
         intervals = draw_samples(stream(random_streams.INTERVALS), sends, load.interval_shape, load.interval)
-        at = np.cumsum(intervals)
+        send_times = np.cumsum(intervals)
         if load.interval_shape == "constant":  # stagger the processes, which would otherwise all send at once
-            at -= load.interval * (n - i - 1) / n
+            send_times -= load.interval * (n - i - 1) / n
         draw_destinations = _draw_unicast_destinations if load.load == "unicast" else _draw_destination_sets
         to: NDArray[Any] = draw_destinations(load, i, sends)
         has_dests = to.any(axis=1) if to.ndim == 2 else np.ones(sends, dtype=np.bool_)
         share = -1.0 if load.dependence is None else load.dependence
         depends = stream(random_streams.DEPENDENCES).random(sends) < share
         senders.append(np.full(int(has_dests.sum()), i))
-        times.append(at[has_dests])
+        times.append(send_times[has_dests])
         chosen.append(to[has_dests])
         dependent.append(depends[has_dests])
         copies = len(_list_copies(to)[1])
@@ -248,20 +252,22 @@ def _draw_destination_sets(load: Workload, i: int, sends: int) -> NDArray[np.boo
     others = n - 1
     generator = make_stream(load.seed, i, random_streams.DESTINATIONS)
     chosen = np.zeros((sends, n), dtype=np.bool_)
-    at = np.delete(np.arange(n), i)
+    other_processes = np.delete(np.arange(n), i)
     if load.load == "broadcast":
-        chosen[:, at] = True
+        chosen[:, other_processes] = True
     elif load.destinations == "binomial":
         for row in range(0, sends, 4096):
             block = generator.random((min(4096, sends - row), others)) < 0.5
+            # A send without a destination gets a single random one.
             empty = ~block.any(axis=1)
             block[empty, generator.integers(0, others, int(empty.sum()))] = True
-            chosen[row : row + len(block), at] = block
+            chosen[row : row + len(block), other_processes] = block
     else:
         counts = _draw_destination_counts(load, i, sends)
         for row in range(0, sends, 4096):
+            # Each row of `rank` is a random permutation, so `rank < count` selects that many processes.
             rank = generator.random((min(4096, sends - row), others)).argsort(axis=1).argsort(axis=1)
-            chosen[row : row + len(rank), at] = rank < counts[row : row + len(rank), None]
+            chosen[row : row + len(rank), other_processes] = rank < counts[row : row + len(rank), None]
     return chosen
 
 
@@ -290,15 +296,16 @@ def _truncate_schedule(
     rank = arrival_ranks(dest, arrived, n)
     needed = load.warmup + load.measured
     last = rank == needed - 1
-    if int(last.sum()) < n:
+    if int(last.sum()) < n:  # some process receives too few copies
         return None
     stop = float(arrived[last].max())
-    if stop > min(float(sent[sender == i].max()) for i in range(n)):
+    if stop > min(float(sent[sender == i].max()) for i in range(n)):  # some process runs out of sends too soon
         return None
     messages = int(np.searchsorted(sent, stop, side="right"))
     copies = int(np.searchsorted(message, messages))
     sender, sent, chosen, message = sender[:messages], sent[:messages], chosen[:messages], message[:copies]
     dest, delay, arrived, rank = dest[:copies], delay[:copies], arrived[:copies], rank[:copies]
+    # The window opens when the last process ends its warm-up, and closes when the first has received enough.
     warm = arrived[rank == load.warmup - 1]
     window = (float(warm.max()) if len(warm) else 0.0, float(arrived[rank == needed - 1].min()))
     return Schedule(

@@ -18,6 +18,7 @@ import numpy as np
 from precede.checker.core.loading import LoadedModel
 from precede.models import Model, Packet, Signal
 from precede.models.sa import SA
+from ..event_loop import BYTES, SENT
 from ..kernels import simulate
 from ..outcome import COUNTS, Outcome
 from ..simulation import Simulation
@@ -64,6 +65,7 @@ def compute_metrics(schedule: Schedule, messages: range, run: RunMeasurements) -
     middle = messages[len(messages) // 2]
     halves = range(messages.start, middle), range(middle, messages.stop)
     early, late = (_traffic_metrics(schedule, half, run) for half in halves)
+    # Costs that rise from the first half to the second show that the run has not reached a steady state.
     growth = [late[name] / early[name] for name in ("bytes", "latency") if early[name] and late[name]]
     return {
         **_traffic_metrics(schedule, messages, run),
@@ -90,7 +92,8 @@ def _traffic_metrics(schedule: Schedule, messages: range, run: RunMeasurements) 
         found |= {"latency": float(latency.mean()), "latency_99": float(np.quantile(latency, 0.99))}
     start, stop = schedule.sent[messages.start], schedule.sent[messages[-1]]
     copy_bytes = outcome.bytes[(run.transmitted >= start) & (run.transmitted <= stop)]
-    signal_bytes = outcome.signal_sizes[(outcome.signal_times[:, 0] >= start) & (outcome.signal_times[:, 0] <= stop), 1]
+    signal_sent = outcome.signal_times[:, SENT]
+    signal_bytes = outcome.signal_sizes[(signal_sent >= start) & (signal_sent <= stop), BYTES]
     if len(copy_bytes):
         sizes = np.concatenate([copy_bytes, signal_bytes])
         found |= {"packets": len(sizes) / len(copy_bytes), "bytes": int(sizes.sum()) / len(copy_bytes)}
@@ -135,6 +138,7 @@ class MeasuredSimulation(Simulation):
 
     def advance(self, now: float, p: int) -> None:
         """Sample the memory if a sampled message is about to be sent, then advance process `p`."""
+        # `memory_samples` is reversed, so its last item is the next sample. The slices allow for an empty queue.
         if self.memory_samples and self.queued[p - 1][-1:] == self.memory_samples[-1:]:
             begun = time.process_time()
             self.memory.append(self.measure_memory(self.memory_samples.pop()))
@@ -196,6 +200,7 @@ def run_kernel(
 ) -> RunMeasurements:
     """Run the kernel of a model. The other arguments are those of `MeasuredSimulation`."""
     name, n, model = KERNEL_BY_MODEL[loaded.name], schedule.processes, loaded.model
+    # Events that are not negative are sends. The kernel pauses before each sampled one, so that its state can be read.
     send_index = np.flatnonzero(schedule.events >= 0)
     message_at = {int(send_index[m]): m for m in memory_samples}
     state_bytes: dict[int, float] = dict.fromkeys(memory_samples, estimate_size(model.start(1, n)))
@@ -214,9 +219,10 @@ def run_kernel(
         pauses = sorted({*message_at, *range(PAUSE_EVENTS, len(schedule.events), PAUSE_EVENTS)})
         outcome = simulate("jang" if uses_stand_in else name, schedule, pauses=pauses, on_pause=on_pause)
     if uses_stand_in:
-        outcome = replace(outcome, bytes=np.full_like(outcome.bytes, 4 * n * n))
+        outcome = replace(outcome, bytes=np.full_like(outcome.bytes, 4 * n * n))  # RST's n^2 counters
     memory = []
     for m in memory_samples:
+        # Memory is the state plus the copies that are buffered at the time of the send.
         waiting = (schedule.arrived < schedule.sent[m]) & (outcome.delivered >= schedule.sent[m])
         memory.append(state_bytes[m] + int(outcome.bytes[waiting].sum(dtype=np.int64)) / n)
     seconds = None if uses_stand_in else outcome.seconds

@@ -126,6 +126,7 @@ class ProgressEstimator:
         now = self.clock()
         if now - self.last_report < REFRESH_SECONDS:
             return
+        # The current run counts as evidence too, once enough of it is done to extrapolate.
         known = self.known | ({self.size: (now - self.begun) / share} if share > 0.05 else {})
         left = ""
         if known:

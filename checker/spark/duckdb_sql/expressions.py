@@ -1,4 +1,13 @@
-"""Translate Spark SQL expressions (SQLGlot nodes) to DuckDB, keeping Spark's types and column names."""
+"""Translate Spark SQL expressions (SQLGlot nodes) to DuckDB, keeping Spark's types and column names.
+
+`precede query` takes Spark SQL, but runs a query in DuckDB where the answer is sure to be the same, because Spark
+starts slowly. `Scope.translate` turns a node of the syntax tree into a `Term`. For example, `sent + 1` becomes the SQL
+`(t0.c5 + CAST(1 AS INTEGER))`, of type INTEGER, with the column name `(sent + 1)` that Spark would print. Each
+`require` states a condition under which both systems agree; if one fails, the whole query goes to Spark.
+
+In SQLGlot, `node.key` is the kind of a node, such as "add". Its children have names: "this" is the first operand,
+"expression" the second, and "expressions" a list of operands.
+"""
 
 from __future__ import annotations
 
@@ -134,6 +143,7 @@ class Scope:
                 this, indices = node_args(node, "this", "expressions")
                 require(len(indices) == 1 and parse_natural(indices[0]) is not None)
                 array, index = self.translate(this, INTS), self.translate(indices[0], INT)
+                # DuckDB counts from 1 and gives null beyond the end; Spark counts from 0 and fails.
                 item = f"list_extract({array.sql}, {index.sql} + 1)"
                 sql = f"(CASE WHEN len({array.sql}) <= {index.sql} THEN error('no such item') ELSE {item} END)"
                 return Term(sql, INT, _format_name("{}[{}]", array, index))
@@ -198,6 +208,7 @@ class Scope:
         require(node.key in AGGREGATES and node.this is not None)
         function, this, distinct = node.key, node_args(node, "this", "big_int")[0], ""
         if this.key == "star" and function == "count":
+            # Called only for its check that the star has no modifiers.
             node_args(this)
             return Term(f"(count(*){over})", LONG, "count(1)")
         if this.key == "distinct":
@@ -257,4 +268,7 @@ def translate_order_by(order: Any, sql_of: Callable[[Any], str]) -> list[str]:
     """Translate the keys of an ORDER BY node (or None), each with its direction and the position of nulls."""
     nodes = node_args(order, "expressions")[0] if order else []
     keys = [node_args(key, "this", "desc", "nulls_first") for key in nodes]
-    return [f"{sql_of(k)} {'DESC' if desc else 'ASC'} NULLS {'FIRST' if first else 'LAST'}" for k, desc, first in keys]
+    return [
+        f"{sql_of(key)} {'DESC' if descending else 'ASC'} NULLS {'FIRST' if nulls_first else 'LAST'}"
+        for key, descending, nulls_first in keys
+    ]

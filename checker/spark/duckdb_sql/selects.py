@@ -1,4 +1,14 @@
-"""Translate a Spark SQL SELECT to DuckDB. No user identifier reaches DuckDB: tables become t0, t1, columns c0, c1."""
+"""Translate a Spark SQL SELECT to DuckDB. No user identifier reaches DuckDB: tables become t0, t1, columns c0, c1.
+
+`precede query` takes Spark SQL, but runs a query in DuckDB where the answer is sure to be the same, because Spark
+starts slowly. `translate_query` first checks the text, then parses it with SQLGlot, and translates it clause by clause.
+For example, `SELECT states FROM levels` becomes `SELECT t0.c1 AS c0 FROM (...) AS t0`; the result gets its column name
+back afterwards. Each `require` states a condition under which both systems agree; if one fails, the whole query goes to
+Spark.
+
+`expressions` translates single expressions, and explains SQLGlot's nodes. `node_args` returns the named children of a
+node and rejects any other child, so some calls serve only as that check.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +31,9 @@ WORDS_BEFORE_PARENTHESIS = {
     *expressions.FUNCTIONS, "select", "distinct", "from", "join", "on", "using", "where", "by", "having", "as", "in",
     "over", "and", "or", "not", "between", "when", "then", "else",
 }  # fmt: skip
+"""Any other word before a parenthesis is taken for a function that is not translated."""
 OPERAND_ENDS = ("VAR", "IDENTIFIER", "NUMBER", "R_PAREN", "R_BRACKET", "END")
+"""The types of token that can end an operand. A plus sign after one of them is an addition."""
 AMBIGUOUS_OPERATORS = re.compile(r"\b(isnull|notnull|mod|minus)\b", re.IGNORECASE)
 """Words that only one of the two parsers may treat as an operator."""
 
@@ -57,6 +69,7 @@ def translate_query(sql: str, tables: dict[str, Relation]) -> Relation:
 
 
 def _parse(sql: str) -> Any:
+    """Return the syntax tree. Raises NeedsSpark for text that SQLGlot may read differently from Spark."""
     import sqlglot
 
     logging.getLogger("sqlglot").setLevel(logging.CRITICAL)
@@ -97,7 +110,7 @@ class SelectTranslator:
     """Translates queries on `tables`. Every method raises NeedsSpark for an unsupported construct."""
 
     tables: dict[str, Relation]
-    numbers: Iterator[int] = field(default_factory=count)
+    numbers: Iterator[int] = field(default_factory=count)  # for t0, t1, ...; shared with nested queries
 
     def translate_select(self, node: Any, outermost: bool = False) -> Relation:
         """Translate a SELECT with its WITH clause. Only the outermost one may have ORDER BY and LIMIT."""
@@ -147,6 +160,7 @@ class SelectTranslator:
             sql += f" HAVING {full_scope.translate(having.this, BOOLEAN).sql}"
 
         def sort_key(key: Any) -> str:
+            """Translate a key of ORDER BY: to its position if it is an output column, else to an expression."""
             if (position := expressions.parse_natural(key)) is not None:
                 return str(position)
             if key.key == "column" and not key.table and outputs.matches(key.name):
@@ -161,6 +175,7 @@ class SelectTranslator:
         return Relation(sql + _translate_limit(limit), terms)
 
     def _translate_select_item(self, item: Any, scope: Scope) -> list[Term]:
+        """Return the output columns of one item after SELECT: `*`, `table.*`, or an expression with its alias."""
         if item.key == "star":
             node_args(item)
             return [column.term for column in scope.columns if not column.hidden]
@@ -174,6 +189,7 @@ class SelectTranslator:
         return [term._replace(name=alias.name) if alias else term]
 
     def _translate_explode(self, node: Any, scope: Scope) -> Term:
+        """Translate `explode(array)`, which gives one row per item. Spark names that column "col"."""
         require(node.key == "explode")
         return Term(f"unnest({scope.translate(node_args(node, 'this')[0], INTS).sql})", INT, "col")
 
@@ -197,6 +213,7 @@ class SelectTranslator:
         return found
 
     def _translate_from(self, node: Any) -> tuple[str, list[Column]]:
+        """Return the FROM clause with its joins and lateral views, and the columns that it brings into scope."""
         require(node.args.get("from_"))
         sql, columns = self._translate_table(*node_args(node.args["from_"], "this"))
         for join in node.args.get("joins") or []:
@@ -211,6 +228,7 @@ class SelectTranslator:
         return sql, columns
 
     def _translate_table(self, node: Any) -> tuple[str, list[Column]]:
+        """Return a table or subquery under a fresh name such as t3, and its columns."""
         this, alias = node_args(node, "this", "alias")
         if node.key == "subquery":
             relation, label = self.translate_select(this), _alias_name(alias)

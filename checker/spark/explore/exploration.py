@@ -3,6 +3,10 @@
 An *exploration* is a breadth-first search that stores each *level* (the states at one depth) in a folder. A *lasso* is
 a path that ends in a cycle. A state space is *graded* if every transition leads to the next level, so that it has no
 cycles.
+
+`explore_on_spark` opens the folder, restores the levels that it already has, runs `SparkSearch` (read `search` for the
+algorithm), and turns the violations found into verdicts with counterexamples. The *driver* is this process, as opposed
+to Spark's workers.
 """
 
 from __future__ import annotations
@@ -91,6 +95,7 @@ def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem,
         return problem, ()
     stored = read_problem(out).get("properties")
     names = [property_name(item) for item in problem.properties]
+    # Adapt only if the stored list is ours without some fault properties; the folder rejects any other difference.
     if not isinstance(stored, list) or [n for n in names if n in stored or n not in FAULT_PROPERTIES] != stored:
         return problem, ()
     omitted = [name for name in names if name not in stored]
@@ -119,7 +124,7 @@ def explore_on_spark(
     """Explore every run of the model within the bounds, level by level into the folder `out`, and check the properties.
 
     Resumes from the levels already in `out`. Stops when every property is decided, unless `to_the_end`. `memory` is in
-    bytes per executor. The driver alone surveys levels of at most `few` states. `start` supplies another Spark session.
+    bytes per executor. The driver alone expands levels of at most `few` states. `start` supplies another Spark session.
     `on_waiting` is called repeatedly while no worker takes the job. Raises the errors of `explicit.explore`, UsageError
     if the folder holds another problem, and EnvironmentProblem if Spark or the folder fails.
     """
@@ -128,6 +133,7 @@ def explore_on_spark(
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
     bits = assign_bits(checked)
     folder = ExplorationFolder(out)
+    # An earlier run found that the model passes messages on, which the states must then track (see below).
     if not calls.model.direct and (out / "exploration.json").is_file() and read_problem(out).get("forwards"):
         calls.forwards = True
     try:
@@ -136,7 +142,7 @@ def explore_on_spark(
             try:
                 space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
                 decoder = Decoder(space)
-                wanted = [] if to_the_end else list(bits.values())
+                wanted = [] if to_the_end else list(bits.values())  # the search stops once all these are violated
                 stored_count = len(records)
                 records = verify_levels(folder, records, space.graded)
                 loss_notes = (LOST_LEVEL_NOTE.format(out, len(records)),) if len(records) < stored_count else ()
@@ -153,7 +159,7 @@ def explore_on_spark(
             watch.finished = True
             run.raise_failure()
             results = _decide_properties(run, properties, bits)
-    except ForwardingNeeded:
+    except ForwardingNeeded:  # the stored states do not track forwarded messages; the decorator runs this again
         folder.start_again(describe_problem(calls, bounds, properties, scenario, to_the_end))
         raise
     finally:
@@ -244,7 +250,7 @@ def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | No
     space, head = run.space, run.space.system.head
     # `find_lasso` expects the states as the in-memory engine stores them: in two halves, chosen by a hash.
     halves = [run.new_store(run.states), run.new_store(run.states)]
-    levels: list[list[int]] = [[], []]
+    levels: list[list[int]] = [[], []]  # for each half, the level of each of its states
     for level in range(len(run.sizes)):
         for batch in read_states(run.folder, level):
             for row in batch_to_vectors(batch, space, len(run.initial)):
@@ -258,6 +264,7 @@ def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | No
     found = find_lasso(run, halves, split=True)
     if found is None:
         return None
+    # Look up the state at which the cycle starts by its fingerprint, and find a path from the initial state to it.
     number, half = divmod(found.start, 2)
     row = halves[half].row[number]
     hashes = fingerprint_states(row[None], space, run.fingerprints.locals, run.fingerprints.packets)

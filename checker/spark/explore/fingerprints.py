@@ -5,6 +5,9 @@ Causal pasts, sends and local states mix the fingerprints of their parts. A glob
 per packet, so the order in which packets are stored does not matter. *Local objects* are the numbered (interned) local
 states, packets and their parts; `copies` holds the model's own packets and signals (control messages). A *timeline*
 lists the events of one process, for semantic order. `search.explicit.tables` defines the tables that the kernels read.
+
+Why not use the numbers themselves? They depend on the order of discovery, whereas a fingerprint depends only on the
+content. It names a state in the stored tables and in counterexamples, and reveals a changed model on resuming.
 """
 
 # mypy: disable-error-code="no-any-return"

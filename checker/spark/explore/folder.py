@@ -24,6 +24,7 @@ from ..storage import StoragePath, list_entries, move, read_bytes, remove, write
 from .tables import TABLES
 
 OMITTED_BY_DEFAULT: dict[str, Any] = {"bounds.partial_sends": None}
+"""Fields that a problem leaves out at their default. They are compared even if only the stored problem has them."""
 MAY_DIFFER = {"tool", "digest"}
 """Fields that may differ when an exploration is resumed: the version of precede and the model's digest."""
 

@@ -47,22 +47,31 @@ class Journal:
 
 
 def journal_columns(journal: Journal, processes: int) -> list[Any]:
-    """Convert the journal to the columns of the table `asked`."""
-    numbers: list[Array] = [np.zeros((4, 0), np.int32)]
-    lists: list[Array] = [np.zeros(0, np.int32)]
-    lengths: list[Array] = [np.zeros(1, np.int32)]
+    """Convert the journal to the columns of the table `asked`.
+
+    An entry becomes the row (round, kind, first, second, more), where the round is the number of its batch. A pair
+    fills `first` and `second`, a joint step fills the list `more` with one local state per process, and every other
+    entry fills only `first`.
+    """
+    number_columns: list[Array] = [np.zeros((4, 0), np.int32)]
+    no_entries = np.zeros(0, np.int32)
+    more_items: list[Array] = [no_entries]
+    more_lengths: list[Array] = [np.zeros(1, np.int32)]  # Arrow's offsets of a list column start with a 0
     for number, batch in enumerate(journal.batches):
         for kind, name in ENTRY_KINDS.items():
-            found = batch.get(name, lists[0])
-            column = np.zeros(len(found), np.int32)
-            first, second = (found[:, 0], found[:, 1]) if name == "pairs" else (found, column)
-            if name == "joints" or not len(found):
-                first = second = column
-            numbers.append(np.array([column + number, column + kind, first, second], np.int32).reshape(4, -1))
-            lists.append(found.reshape(-1) if name == "joints" else lists[0])
-            lengths.append(column + (processes if name == "joints" else 0))
-    offsets = np.cumsum(np.concatenate(lengths)).astype(np.int32)
-    return [*np.concatenate(numbers, axis=1), pa.ListArray.from_arrays(offsets, np.concatenate(lists).astype(np.int32))]
+            entries = batch.get(name, no_entries)
+            zeros = np.zeros(len(entries), np.int32)
+            first, second = (entries[:, 0], entries[:, 1]) if name == "pairs" else (entries, zeros)
+            if name == "joints" or not len(entries):
+                first = second = zeros
+            number_columns.append(np.array([zeros + number, zeros + kind, first, second], np.int32).reshape(4, -1))
+            more_items.append(entries.reshape(-1) if name == "joints" else no_entries)
+            more_lengths.append(zeros + (processes if name == "joints" else 0))
+    offsets = np.cumsum(np.concatenate(more_lengths)).astype(np.int32)
+    return [
+        *np.concatenate(number_columns, axis=1),
+        pa.ListArray.from_arrays(offsets, np.concatenate(more_items).astype(np.int32)),
+    ]
 
 
 def read_journal(folder: ExplorationFolder, level: int, processes: int) -> list[JournalBatch]:
@@ -72,26 +81,26 @@ def read_journal(folder: ExplorationFolder, level: int, processes: int) -> list[
         return []
     try:
         table = pq.ParquetFile(arrow_source(path)).read(use_threads=False).cast(arrow_schema("asked"))
-        number, kind, first, second = (table.column(c).to_numpy() for c in range(4))
+        rounds, kind, first, second = (table.column(c).to_numpy() for c in range(4))
         more = table.column("more").combine_chunks()
-        lists = more.flatten().to_numpy().astype(np.int32)
+        more_items = more.flatten().to_numpy().astype(np.int32)
     except (pa.ArrowException, OSError, ValueError) as error:
         raise EnvironmentProblem(f"{path}: {str(error).splitlines()[0]}") from None
     batches: list[JournalBatch] = []
-    for index in range(int(number.max(initial=-1)) + 1 if len(number) <= 2**31 else 0):
-        here = number == index
-        if not here.any():
+    for index in range(int(rounds.max(initial=-1)) + 1 if len(rounds) <= 2**31 else 0):
+        in_round = rounds == index
+        if not in_round.any():
             raise EnvironmentProblem(f"{path}: {DAMAGED_MESSAGE}")
         batch: JournalBatch = {}
         for code, name in ENTRY_KINDS.items():
-            chosen = np.flatnonzero(here & (kind == code))
+            chosen = np.flatnonzero(in_round & (kind == code))
             if name == "pairs":
                 batch[name] = np.stack([first[chosen], second[chosen]], axis=1).astype(np.int32)
             elif name == "joints":
-                if len(chosen) * processes > len(lists):
+                if len(chosen) * processes > len(more_items):
                     raise EnvironmentProblem(f"{path}: {DAMAGED_MESSAGE}")
-                batch[name] = lists[: len(chosen) * processes].reshape(-1, processes)
-                lists = lists[len(chosen) * processes :]
+                batch[name] = more_items[: len(chosen) * processes].reshape(-1, processes)
+                more_items = more_items[len(chosen) * processes :]
             else:
                 batch[name] = first[chosen].astype(np.int32)
         batches.append(batch)
@@ -104,13 +113,14 @@ def check_batch(batch: JournalBatch, space: StateSpace, where: str) -> None:
     owner = space.pasts.owner[space.locals.past[:locals_]]
     pairs, joints = batch["pairs"], batch["joints"]
     local_ids = np.concatenate([pairs[:, 0], batch["locals"], batch["others"], joints.reshape(-1)])
-    pairs = pairs[pairs[:, 1] != QUERY]  # this query is about no packet
+    # The second number of a pair is a packet, QUERY + a packet (does it wait needlessly?), or QUERY alone (no packet).
+    pairs = pairs[pairs[:, 1] != QUERY]
     packet_ids = np.where(pairs[:, 1] > QUERY, pairs[:, 1] - QUERY, pairs[:, 1])
     is_valid = bool(
         ((local_ids >= 0) & (local_ids < locals_)).all()
         and ((packet_ids > 0) & (packet_ids < packets)).all()
-        and (space.packets.to[packet_ids] == owner[pairs[:, 0]]).all()
-        and (owner[joints] == np.arange(space.processes)).all()
+        and (space.packets.to[packet_ids] == owner[pairs[:, 0]]).all()  # a packet goes to the receiving process
+        and (owner[joints] == np.arange(space.processes)).all()  # one local state of each process, in order
     )
     if not is_valid:
         raise EnvironmentProblem(f"{where}: {DAMAGED_MESSAGE}")
@@ -130,6 +140,7 @@ def to_missing_steps(batch: JournalBatch, processes: int) -> MissingSteps:
         found = batch.get(name, np.zeros((0, *shape), np.int32))
         return np.array(found, np.int32, order="C"), np.array([len(found)], np.int64)
 
+    # The last three fields (rows to expand again, their count, the vector length needed) are not journaled.
     return MissingSteps(
         *with_count("pairs", 2), *with_count("locals"), *with_count("others"), *with_count("joints", processes),
         np.zeros(0, np.int32), np.zeros(1, np.int64), np.array([0], np.int64),

@@ -47,7 +47,7 @@ class LocalTableWriter:
         self.space = space
         self.fingerprints = fingerprints
         self.bits = bits
-        self.sizes = {"locals": 0, "packets": 1, "model_states": 0}
+        self.sizes = {"locals": 0, "packets": 1, "model_states": 0}  # how many are written; packet 0 means "none"
 
     def mark_all_written(self) -> None:
         """Treat all objects that exist now as already written."""
@@ -81,6 +81,7 @@ class LocalTableWriter:
     def _local_state_columns(self) -> list[Any]:
         space, begin, end = self.space, self.sizes["locals"], int(self.space.locals.size[0])
         new = np.arange(begin, end, dtype=np.int32)
+        # The columns delivered, held and required.
         counts = np.zeros((len(new), 3), np.int32)
         count_local_messages(begin, end, space.pasts, space.sends, space.held, space.locals, counts)
         lanes = self.fingerprints.locals.lanes[begin:end].view(np.int64)
@@ -102,6 +103,8 @@ class LocalTableWriter:
         space, begin, end = self.space, self.sizes["packets"], int(self.space.packets.size[0])
         lanes = self.fingerprints.packets.lanes[begin:end].view(np.int64)
         event, copy = space.packets.event[begin:end], space.packets.copy[begin:end]
+        # Packets that differ only in their causal past share one packet of the model (`copy`). Each of these is
+        # measured once, and `per_packet` spreads the values over the rows.
         numbers, indices = np.unique(copy, return_inverse=True)
         copies = [space.model.copies[number] for number in numbers.tolist()]
         model = space.calls.model
@@ -110,6 +113,7 @@ class LocalTableWriter:
             return pa.array(list(values), type).take(pa.array(indices))
 
         facts = (_len_or_none(space.calls.facts_of_packet(c)) if isinstance(c, Packet) else None for c in copies)
+        # The column `message`, such as "1.2"; null for a signal, whose send event is 0.
         senders, counts = space.sends.sender[event] + 1, space.sends.number[event]
         parts = (pa.array(part, mask=event == 0).cast(pa.string()) for part in (senders, counts))
         messages = pc.binary_join_element_wise(*parts, ".")
@@ -126,30 +130,38 @@ class LocalTableWriter:
         """Return the columns of the table `steps`, for the receipts, sends, internal steps and faults in `journal`."""
         space = self.space
         parts: list[pa.Table] = []
-        pairs = without_queries(journal.concatenate("pairs", 2))
-        if len(pairs):
-            first = np.zeros(len(pairs), np.int32)
-            look_up_steps(space.known_steps.keys, space.known_steps.values, pairs, first)
-            parts.append(self._step_rows("receive", pairs[:, 0], first, packets=pairs[:, 1]))
+        receipts = without_queries(journal.concatenate("pairs", 2))
+        if len(receipts):
+            first = np.zeros(len(receipts), np.int32)
+            look_up_steps(space.known_steps.keys, space.known_steps.values, receipts, first)
+            parts.append(self._step_rows("receive", receipts[:, 0], first, packets=receipts[:, 1]))
         senders, width = journal.concatenate("locals", 0), space.choices.shape[1]
         if len(senders):
+            # A local state has one send step for each destination set (choice) of its process, stored consecutively.
+            # The rows of `space.choices` are padded with negative numbers.
             choices = space.choices[space.pasts.owner[space.locals.past[senders]]].reshape(-1)
             items = space.locals.sends[senders][:, None] + np.arange(width)
-            own = choices >= 0
-            first = space.send_steps.items[items.reshape(-1)[own]]
-            parts.append(self._step_rows("send", np.repeat(senders, width)[own], first, choices=choices[own]))
+            is_choice = choices >= 0
+            first = space.send_steps.items[items.reshape(-1)[is_choice]]
+            parts.append(
+                self._step_rows("send", np.repeat(senders, width)[is_choice], first, choices=choices[is_choice])
+            )
         others = journal.concatenate("others", 0)
         for event, firsts in (("internal", space.locals.internal[others]), ("fault", space.locals.fault[others])):
-            some = firsts >= 0
+            has_step = firsts >= 0
             if event == "internal" or space.bounds.crashes:
-                parts.append(self._step_rows(event, others[some], firsts[some]))
+                parts.append(self._step_rows(event, others[has_step], firsts[has_step]))
         whole = pa.concat_tables([part for part in parts if len(part)] or [arrow_schema("steps").empty_table()])
         return list(whole.columns)
 
     def _step_rows(
         self, event: str, before: Array, first: Array, packets: Array | None = None, choices: Array | None = None
     ) -> pa.Table:
-        """Return the rows for one kind of step. `first` holds each first step, or a negative code if there is none."""
+        """Return the rows of the table `steps` for one kind of event, one row per alternative.
+
+        The arguments are parallel arrays: the local state `before`, its `first` step (a negative code if there is
+        none), and the packet received or the index of the destination set, if the event has one.
+        """
         space = self.space
         index, step, alternative = expand_alternatives(first, space.steps.alternative)
         has_step = step >= 0
@@ -157,6 +169,7 @@ class LocalTableWriter:
         waits_needlessly = step == WAITS_NEEDLESSLY
         outcomes = ["step", "waits", "waits needlessly"] if event == "receive" else ["step", "disabled", "disabled"]
         outcome = pa.array(outcomes).take(np.select([has_step, waits_needlessly], [0, 2], default=1))
+        # Each step transmits a range of `local_packets`. `items` joins these ranges, and `offsets` delimits them.
         lengths = np.where(has_step, space.steps.length[safe], 0)
         offsets = np.concatenate([[0], np.cumsum(lengths)]).astype(np.int32)
         items = np.repeat(space.steps.first[safe] - offsets[:-1], lengths) + np.arange(offsets[-1])
@@ -258,6 +271,8 @@ def count_local_messages(
         for destination in range(pasts.newest.shape[1]):
             there = past_of_deliveries(pasts, sends, past, destination)
             for word in range(pasts.own.shape[1]):
+                # A known message to this destination is no longer required if it is known to be delivered there, or if
+                # it precedes another known message to it (`cover`).
                 settled = pasts.cover[past, destination, word] | pasts.own[there, word]
                 required += popcount(pasts.known[past, destination, word] & ~settled)
         row = counts[local - begin]

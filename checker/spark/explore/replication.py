@@ -143,6 +143,8 @@ class Replica(Storage):
             grown = {field: write_or_reallocate(getattr(arrays, field), begin, new) for field, new in columns.items()}
             setattr(self, name, arrays._replace(**grown))
             arrays.size[0] = begin + len(next(iter(columns.values())))
+        # `self.reached` has what the driver knows to be reached, and `arrays.reached` what the current task reaches.
+        # Writing nothing at `size` only makes both long enough.
         for marks, arrays, new in zip(self.reached, (self.locals, self.packets), update.reached, strict=True):
             size = int(arrays.size[0])  # type: ignore[attr-defined]
             write_or_resize(arrays.reached, size, np.zeros(0, np.uint8))  # type: ignore[attr-defined]
@@ -153,7 +155,7 @@ class Replica(Storage):
         self.known_steps: IntMap = reserve_map(self.known_steps, len(update.pairs))
         insert_steps(self.known_steps.keys, self.known_steps.values, update.pairs, update.first_steps)
         self.known_steps.size[0] += len(update.pairs)
-        if len(update.columns["joints"]["first"]):
+        if len(update.columns["joints"]["first"]):  # new joint steps: rebuild their hash index
             size = int(self.joints.size[0])
             table = new_hash_index(int(size / MAX_LOAD) + 1)
             rehash(table, self.joints.hash, size)

@@ -8,6 +8,10 @@ so one level takes these stages:
 2. The driver computes those steps, and records them in the `journal` for resuming.
 3. The workers write the distinct successors (`shuffle`), and survey again. If steps are still missing, go back to 2.
 4. The driver commits the new level to the folder.
+
+The *driver* is this process. A *fingerprint* is the 128-bit hash that names a state, and an *action* is the number of a
+transition out of a state. States store no parents: `find_paths_to` rebuilds a counterexample by searching each earlier
+level for a predecessor.
 """
 
 from __future__ import annotations
@@ -363,6 +367,7 @@ def find_paths_to(
         if found is None:
             raise EnvironmentProblem("interrupted while the counterexample was put together; run the command again")
         target, high, low, action = (found.column(name).to_numpy() for name in ("target", "high", "low", "action"))
+        # Sort by target, then by fingerprint and action, and take the first row of each target.
         order = np.lexsort((action, low.view(np.uint64), high.view(np.uint64), target))
         _, firsts = np.unique(target[order], return_index=True)
         if len(firsts) != len(goals):

@@ -8,6 +8,9 @@ States that share their newest local state (the one with the highest number) sha
 stored side by side, so that the next expansion finds their local steps in the processor's cache. A *level* holds the
 states at one depth of the breadth-first search. A *survey* reports its violations and the steps that the driver has yet
 to compute.
+
+For example, the records `2, 7, 9, 2, 7, 8, 2, 7, 9, -2, 7, 8` give one new state, (7, 9), reached in two *ways*; (7, 8)
+was visited before.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -116,6 +119,7 @@ class Expansion:
         records = np.frombuffer(data, np.int32)
         starts, ways = distinct_records(records)
         objects, batches = self.context.open(), []
+        # Order the states by their newest local state, for the cache (see above).
         newest = np.maximum.reduce([records[starts + 1 + process] for process in range(objects.processes)])
         order = np.sort(newest.astype(np.int64) << 32 | np.arange(len(starts))) & 0xFFFFFFFF  # a fast stable argsort
         starts, ways = starts[order], ways[order]
@@ -133,6 +137,7 @@ class Expansion:
 def distinct_records(records: Array) -> tuple[Array, Array]:
     """Return the offset of the first occurrence of each new state in `records`, and how often it occurs."""
     count = count_records(records)
+    # A power of two, so that a mask selects the slot, and at most 80 % full.
     table = np.zeros(1 << (count * 5 // 4).bit_length(), np.int32)
     distinct = np.empty((count, 2), np.int64)
     distinct = distinct[: merge_records(records, table, distinct)]

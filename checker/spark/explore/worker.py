@@ -57,7 +57,7 @@ class Capacity(NamedTuple):
 class WorkerContext:
     """A task's access to the local objects: the broadcast `setting` and `updates` of the search `run`, and sizes."""
 
-    _cached: tuple[str, Replica] | None = None
+    _cached: tuple[str, Replica] | None = None  # (run, replica): it outlives a task, so updates are applied once
 
     def __init__(self, run: str, setting: Any, updates: list[Any], capacity: Capacity) -> None:
         self.run = run
@@ -124,25 +124,31 @@ def allocate_buffers(n: int, sizes: Capacity, rows: int, width: int) -> ThreadBu
 def expand_batches(objects: Replica, capacity: Capacity, batches: Iterable[pa.RecordBatch]) -> Iterator[ExpandedBlock]:
     """Expand all states, block by block. A block attributes a violation to the smallest fingerprint that has it."""
     width = objects.system.head + capacity.packets
-    size = max(1, min(BLOCK_SIZE, 200_000 // capacity.successors))
-    worker = allocate_buffers(objects.processes, capacity, size, width)
+    # Fewer states per block if each may have many successors, to limit the size of the buffers.
+    block_rows = max(1, min(BLOCK_SIZE, 200_000 // capacity.successors))
+    buffers = allocate_buffers(objects.processes, capacity, block_rows, width)
     objects.locals.reached[:] = 0
     objects.packets.reached[:] = 0
     for batch in batches:
         all_rows = batch_to_vectors(batch, objects, width)
         all_hashes = np.stack([batch.column(c).to_numpy().view(np.uint64) for c in (0, 1)], axis=1)
-        for begin in range(0, batch.num_rows, size):
-            rows, hashes = all_rows[begin : begin + size], all_hashes[begin : begin + size]
-            _expand_block(rows, np.arange(len(rows)), objects, worker)
-            if worker.found.mask[0]:
-                _expand_block(rows, np.lexsort((hashes[:, 1], hashes[:, 0])), objects, worker)
-            yield ExpandedBlock(hashes, worker, objects)
+        for begin in range(0, batch.num_rows, block_rows):
+            rows, hashes = all_rows[begin : begin + block_rows], all_hashes[begin : begin + block_rows]
+            _expand_block(rows, np.arange(len(rows)), objects, buffers)
+            # The kernel keeps the first violation that it meets, so expand again in order of fingerprints. The
+            # counterexample then does not depend on the order of the rows in the files.
+            if buffers.found.mask[0]:
+                _expand_block(rows, np.lexsort((hashes[:, 1], hashes[:, 0])), objects, buffers)
+            yield ExpandedBlock(hashes, buffers, objects)
 
 
 def _expand_block(rows: Array, order: Array, objects: Replica, worker: ThreadBuffers) -> None:
+    """Empty the buffers `worker`, and fill them by expanding the state vectors `rows` in the given order."""
     for count in (c for field, c in worker.missing._asdict().items() if field.endswith(("count", "length"))):
         count[0] = 0
     worker.successors.size[0] = worker.found.mask[0] = 0
+    # The kernel takes two arrays of states, with even and odd numbers. Here row i is state 2 i, so the state numbers
+    # that it reports must be halved (`>> 1`).
     expand_states(objects.kernel_tables, worker, rows, rows, (2 * order).astype(np.int32))
 
 
@@ -164,7 +170,7 @@ class Survey:
     def __init__(self) -> None:
         self.transitions = self.length = self.states = 0
         self.missing: dict[str, list[Array]] = {"pairs": [], "locals": [], "others": [], "joints": []}
-        self.violations: dict[int, tuple[int, int, int]] = {}
+        self.violations: dict[int, tuple[int, int, int]] = {}  # property bit -> (high, low, action)
 
     def add(self, block: ExpandedBlock) -> None:
         """Add the results of a block. For each property bit, keep the violation with the smallest fingerprint."""
@@ -189,6 +195,7 @@ class Survey:
         blocks: list[list[Array]] = []
 
         def add_rows(kind: int, first: Any, second: Any = 0, third: Any = 0) -> None:
+            """Add one row for each item of `first`; a scalar column is repeated."""
             blocks.append([c.astype(np.int64) for c in np.broadcast_arrays(kind, np.atleast_1d(first), second, third)])
 
         joints = sorted_unique(self.missing["joints"], objects.processes)
@@ -201,8 +208,9 @@ class Survey:
         add_rows(STATES_READ, self.states)
         if self.length:
             add_rows(LENGTH, self.length)
+        known_locals, known_packets = objects.reached  # what the driver already knows to be reached
         for kind, table, before in (
-            (REACHED_LOCAL, objects.locals, objects.reached[0]), (REACHED_PACKET, objects.packets, objects.reached[1])
+            (REACHED_LOCAL, objects.locals, known_locals), (REACHED_PACKET, objects.packets, known_packets)
         ):  # fmt: skip
             size = int(table.size[0])  # type: ignore[attr-defined]
             add_rows(kind, np.flatnonzero(table.reached[:size] > before[:size]))  # type: ignore[attr-defined]
@@ -210,6 +218,7 @@ class Survey:
             lanes = np.array([high, low], np.uint64).view(np.int64)
             add_rows(BIT + bit, lanes[0], lanes[1], action)
         kinds, firsts, seconds, thirds = map(np.concatenate, zip(*blocks, strict=True))
+        # The JOINT rows come first, and each has one local state per process in `more`. All later lists are empty.
         offsets = np.minimum(np.arange(len(kinds) + 1), len(joints)) * objects.processes
         more = pa.ListArray.from_arrays(offsets.astype(np.int32), joints.reshape(-1).astype(np.int32))
         arrays = [*map(pa.array, (kinds.astype(np.int32), firsts, seconds, thirds.astype(np.int32))), more]
@@ -223,6 +232,7 @@ def sorted_unique(found: list[Array], width: int) -> Array:
     entries = np.concatenate(found).astype(np.int32, copy=False)
     if width not in (0, 2):
         return np.unique(entries, axis=0)
+    # Pack each pair into one 64-bit key, sort, and keep the keys that differ from their predecessor.
     keys = np.sort(entries[:, 0].astype(np.int64) << 32 | entries[:, 1] if width else entries)  # np.unique is slower
     keys = keys[np.diff(keys, prepend=-1) != 0]
     return np.stack([keys >> 32, keys & 0xFFFFFFFF], axis=1).astype(np.int32) if width else keys
@@ -278,7 +288,7 @@ def extract_violations(survey: pa.Table) -> dict[int, tuple[int, int, int]]:
     for kind in sorted(survey.column("kind").unique().to_pylist()):
         if kind >= BIT:
             rows = select_survey_rows(survey, kind)
-            lanes = (rows[name].astype(np.int64).view(np.uint64) for name in ("first", "second"))
-            order = np.lexsort((rows["third"], *reversed(list(lanes))))
+            high, low = (rows[name].astype(np.int64).view(np.uint64) for name in ("first", "second"))
+            order = np.lexsort((rows["third"], low, high))  # the last key is the primary one
             found[kind - BIT] = tuple(int(rows[name][order[0]]) for name in ("first", "second", "third"))  # type: ignore[assignment]
     return found
