@@ -6,6 +6,9 @@ receipt. If several entries grow, an event that another of them already knew is 
 Clocks cannot show the following, which the audit reports rather than guesses: a message that brought nothing new (this
 includes every overtaken message, so clocks alone never show a violation of causal order); which of several sends since
 the last tick was received; and anything before the start of the log or in missing events.
+
+`infer_execution` is the entry point. It reads `EVENTS`, the table of parsed log lines (see `tables`). An event's *news*
+are the clock entries of other hosts that grew since the previous event of its host.
 """
 
 from __future__ import annotations
@@ -144,6 +147,7 @@ def _parse_clocks(table: pa.Table) -> list[dict[str, int] | str]:
     """Return each row's clock as a map from host to count, or an error message if it has no usable clock."""
     absent = "an event without a clock among events with clocks"
     clocks = [absent if text is None else parse_clock(text) for text in table["clock"].to_pylist()]
+    # A clock is a map, or an array without names. The commonest form wins; a map counts as width 0.
     widths = Counter(len(clock) if isinstance(clock, list) else 0 for clock in clocks if not isinstance(clock, str))
     width = max(widths, key=widths.__getitem__, default=0)
     arrays: dict[str, list[list[int]]] = {}
@@ -205,7 +209,11 @@ def _infer_host_receipts(events: list[ClockEvent], inference: Inference) -> None
     for event in events:
         known = before.clock if before else {}
         _check_clock_step(event, before, inference)
-        news = {q: k for q, k in event.clock.items() if q != event.host and k > known.get(q, 0)}
+        news = {
+            other_host: count
+            for other_host, count in event.clock.items()
+            if other_host != event.host and count > known.get(other_host, 0)
+        }
         if news and before is None and event.own > 2:  # an appended run of GoVector begins at 2
             inference.counts["known before the log begins"] += len(news)
         elif news:
@@ -236,7 +244,7 @@ def _check_clock_step(event: ClockEvent, before: ClockEvent | None, inference: I
     elif step > 1:
         text = f"the log lacks {step - 1:,} events of {host} before this one, its {event.own:,}th"
         inference.report(event, "gap", text)
-    if lost := [q for q, k in before.clock.items() if event.clock.get(q, 0) < k]:
+    if lost := [other_host for other_host, count in before.clock.items() if event.clock.get(other_host, 0) < count]:
         knew = f"{host} knew event {before.clock[lost[0]]:,} of {shorten(lost[0])} in line {before.line:,}"
         inference.report(event, "clock-decreases", f"{knew} and now {event.clock.get(lost[0], 0):,}")
 
@@ -272,7 +280,7 @@ def _find_sources(event: ClockEvent, news: dict[str, int], inference: Inference)
 
 def _check_dominates_source(event: ClockEvent, source: ClockEvent, inference: Inference) -> None:
     """Report a receipt whose clock is smaller, in some entry, than the clock of its source."""
-    unknown = next((x for x, k in source.clock.items() if event.clock.get(x, 0) < k), None)
+    unknown = next((host for host, count in source.clock.items() if event.clock.get(host, 0) < count), None)
     if unknown is None:
         return
     text = f"the clock knows event {source.own:,} of {shorten(source.host)} (line {source.line:,})"
@@ -286,6 +294,7 @@ def _check_dominates_source(event: ClockEvent, source: ClockEvent, inference: In
 def _build_execution(table: pa.Table, inference: Inference) -> Execution:
     """Build the execution. Each log event becomes its deliveries and then its send, or else one local event."""
     hosts = inference.hosts
+    # Every source becomes the send of one message, to the hosts that received from it. Both maps are by its row.
     receivers: dict[int, list[str]] = {}
     sent: dict[int, ClockEvent] = {}
     for events in hosts.values():

@@ -4,6 +4,12 @@ A *request* is a span without a parent in its process, with all spans below it; 
 *settled* once it is over: a send when its span or its request ends, any other event at once. Each request runs on one
 of its process's *threads*, which learn of each other's settled events through messages from a *hub*. The result is a
 `CausalFlow` in which threads and hubs are the processes.
+
+A *span* is a timed operation in a distributed trace, as in OpenTelemetry. Example: a web server handles two requests at
+once, and each sends a message. The log lists one send first, but neither caused the other, so it is no violation if
+they are delivered in reverse. Putting the requests on two threads removes that false order. A third request that starts
+after both have ended does follow them, because its thread first hears from the hub.
+A *tick* is the rank of a time among all times of the log.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 A *process* is one replica of a service; its events are in one order. A *consumer* is a set of processes that share the
 work of handling messages: a consumer group, or else the replicas of a service.
+
+Example: worker-1 and worker-2 each handle about half of the messages of a topic, so they are one consumer, "worker",
+and --key compares deliveries across them. If both handle every message, they are two subscribers of a broadcast, and
+each is a consumer. An *attempt* is one delivery event; `EVENTS` is the table of parsed log lines (see `tables`).
 """
 
 from __future__ import annotations
@@ -22,7 +26,10 @@ PEER_NAMES = ("node", "process", "proc", "peer", "site", "rank", "host", "actor"
 
 
 def split_replicas(table: pa.Table) -> pa.Table:
-    """Add the namespace and the instance to the process names of `EVENTS` rows, for the services that have several."""
+    """Add the namespace and the instance to the process names of `EVENTS` rows, for the services that have several.
+
+    For example, the service "mail" with the instances a and b becomes the processes "mail/a" and "mail/b".
+    """
     for column in ("namespace", "instance"):
         if table[column].null_count == table.num_rows:
             continue
@@ -58,37 +65,45 @@ def find_consumers(
     """
     process, message = execution.process[attempts], execution.message[attempts]
     processes = execution.processes.to_pylist()
+    # 1. The service of each process: as the log names it, else guessed from the name. A log that names destinations
+    # addresses single processes, so there is nothing to guess.
     services, service = dictionary_encode(table["service"])
     may_be_replicas = not execution.known.any()
-    of_process = [_strip_replica(name) if may_be_replicas else name for name in processes]
+    service_names = [_strip_replica(name) if may_be_replicas else name for name in processes]
     if len(services):
         number = np.full(len(processes), -1)
         number[execution.process[service >= 0]] = service[service >= 0]
-        of_process = [services[n].as_py() if n >= 0 else name for n, name in zip(number, of_process, strict=True)]
-    names = list(dict.fromkeys(of_process))
+        service_names = [services[n].as_py() if n >= 0 else name for n, name in zip(number, service_names, strict=True)]
+    names = list(dict.fromkeys(service_names))
     numbers = {name: i for i, name in enumerate(names)}
-    unit = np.array([numbers[name] for name in of_process], np.int64)
-    is_alone = np.bincount(unit)[unit] == 1 if not len(services) else np.zeros(len(unit), bool)
-    consumer = np.where(is_alone, len(names) + np.arange(len(unit)), unit)[execution.process]
+    service_of = np.array([numbers[name] for name in service_names], np.int64)
+    # 2. By default the consumer is the service. A process without replicas, or one that gets a broadcast, is its own
+    # consumer; the numbers of those follow the numbers of the services.
+    is_alone = np.bincount(service_of)[service_of] == 1 if not len(services) else np.zeros(len(service_of), bool)
+    consumer = np.where(is_alone, len(names) + np.arange(len(service_of)), service_of)[execution.process]
     if len(names) < len(processes):
-        is_broadcast = _find_broadcasts(unit[process], process, message, succeeded, topic[message], key[message])
+        is_broadcast = _find_broadcasts(service_of[process], process, message, succeeded, topic[message], key[message])
         consumer[attempts[is_broadcast]] = len(names) + process[is_broadcast]
     names += processes
+    # 3. A consumer group in the log overrides both.
     groups, group = dictionary_encode(table["group"])
     grouped = attempts[group[attempts] >= 0]
     if len(grouped):
-        rows = np.stack([group[grouped], unit[execution.process[grouped]], topic[execution.message[grouped]]], axis=1)
+        rows = np.stack(
+            [group[grouped], service_of[execution.process[grouped]], topic[execution.message[grouped]]], axis=1
+        )
         distinct, inverse = np.unique(rows, axis=0, return_inverse=True)
         merged = _merge_groups(distinct.tolist())
         consumer[grouped] = len(names) + merged[inverse.reshape(-1)]
         names += [_name_group(groups[g].as_py(), names[s]) for g, s, _ in distinct.tolist()]
         if len(grouped) < len(attempts):  # a delivery without a group has that of its service and topic, if it is one
-            subscription, has_group = combine(unit[process], topic[message]), group[attempts] >= 0
-            only = np.full(len(attempts), -1)
-            only[subscription[has_group]] = consumer[grouped]
-            only[subscription[has_group & (only[subscription] != consumer[attempts])]] = -1
-            is_inferred = ~has_group & (only[subscription] >= 0)
-            consumer[attempts[is_inferred]] = only[subscription[is_inferred]]
+            subscription, has_group = combine(service_of[process], topic[message]), group[attempts] >= 0
+            # For each subscription, its consumer; reset to -1 if its attempts with a group have several.
+            sole_consumer = np.full(len(attempts), -1)
+            sole_consumer[subscription[has_group]] = consumer[grouped]
+            sole_consumer[subscription[has_group & (sole_consumer[subscription] != consumer[attempts])]] = -1
+            is_inferred = ~has_group & (sole_consumer[subscription] >= 0)
+            consumer[attempts[is_inferred]] = sole_consumer[subscription[is_inferred]]
     return consumer, names
 
 
@@ -99,11 +114,13 @@ def _find_broadcasts(
 
     The attempts of one key at a service must stay comparable, so if their topics differ in this, the service decides.
     """
+    # One success per message and process. Then count, for each message and service, the replicas that handled it.
     done = np.flatnonzero(succeeded)
     done = done[np.unique(combine(message[done], process[done]), return_index=True)[1]]
     _, first, replicas = np.unique(combine(service[done], message[done]), return_index=True, return_counts=True)
 
     def is_mostly_shared(scope: Array) -> Array:
+        """Return, for each attempt, whether most messages in its scope were handled by several replicas."""
         votes = np.bincount(scope[done[first]], np.where(replicas > 1, 1, -1), scope.max(initial=0) + 1)
         return votes[scope] > 0  # type: ignore[no-any-return]
 
@@ -124,7 +141,7 @@ def _name_group(group: str, service: str) -> str:
 
 def _merge_groups(rows: list[list[int]]) -> Array:
     """Return a label for each (group, service, topic). Services are one consumer if they share a group and a topic."""
-    labels = list(range(len(rows)))
+    labels = list(range(len(rows)))  # a union-find forest: the parent of each row
 
     def root(i: int) -> int:
         while labels[i] != i:

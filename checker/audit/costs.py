@@ -75,35 +75,41 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
     from precede.checker.simulation.workload import Schedule, index_within_group
 
     n = len(execution.processes)
-    p, rank = paired, order.rank
-    sent = np.where(p.send >= 0, rank[np.maximum(p.send, 0)], -1)
-    sender = execution.process[np.maximum(p.send, 0)]
-    used = np.arange(len(p.to)) < p.copy_end[p.message_of]
-    copies = np.nonzero(used & (sent[p.message_of] >= 0) & (p.to != sender[p.message_of]))[0]
-    copies = copies[np.lexsort((p.to[copies], sent[p.message_of[copies]]))]
-    messages, first = np.unique(sent[p.message_of[copies]], return_index=True)
-    events = order.events[messages]
+    rank = order.rank
+    send_rank_of = np.where(paired.send >= 0, rank[np.maximum(paired.send, 0)], -1)
+    sender = execution.process[np.maximum(paired.send, 0)]
+    # Keep the copies that exist (`Pairing` reserves spare ones), have a send, and go to another process. A schedule
+    # wants them sorted by the time of the send, then by destination.
+    is_real_copy = np.arange(len(paired.to)) < paired.copy_end[paired.message_of]
+    copies = np.nonzero(
+        is_real_copy & (send_rank_of[paired.message_of] >= 0) & (paired.to != sender[paired.message_of])
+    )[0]
+    copies = copies[np.lexsort((paired.to[copies], send_rank_of[paired.message_of[copies]]))]
+    send_ranks, first = np.unique(send_rank_of[paired.message_of[copies]], return_index=True)
+    events = order.events[send_ranks]
     senders = execution.process[events].astype(np.int32)
     first = np.append(first, len(copies)).astype(np.int64)
-    message = np.repeat(np.arange(len(messages)), np.diff(first)).astype(np.int32)
-    dest = p.to[copies].astype(np.int32)
-    delivered = p.delivered[copies]
+    message = np.repeat(np.arange(len(send_ranks)), np.diff(first)).astype(np.int32)
+    dest = paired.to[copies].astype(np.int32)
+    # A copy arrives when the log delivers it, or else after all events.
+    delivered = paired.delivered[copies]
     arrival = np.where(delivered >= 0, rank[np.maximum(delivered, 0)], -1)
     is_delivered = arrival >= 0
     arrived = np.where(is_delivered, arrival, execution.events + np.arange(len(copies))).astype(np.float64)
-    mask = np.zeros((len(messages), (n + 63) // 64), np.uint64)
+    # The destinations as bit sets, and the events in the encoding of `Schedule.events`.
+    mask = np.zeros((len(send_ranks), (n + 63) // 64), np.uint64)
     np.bitwise_or.at(mask, (message, dest >> 6), np.uint64(1) << (dest & 63).astype(np.uint64))
-    event_codes = np.concatenate([np.arange(len(messages)), ~np.arange(len(copies))])
-    times = np.concatenate([messages.astype(np.float64), arrived])
+    event_codes = np.concatenate([np.arange(len(send_ranks)), ~np.arange(len(copies))])
+    times = np.concatenate([send_ranks.astype(np.float64), arrived])
     schedule = Schedule(
         sender=senders,
         number=(index_within_group(senders.astype(np.int64), n) + 1).astype(np.int32),
-        sent=messages.astype(np.float64),
+        sent=send_ranks.astype(np.float64),
         first=first,
         mask=mask,
         dest=dest,
         message=message,
-        delay=arrived - messages[message],
+        delay=arrived - send_ranks[message],
         arrived=arrived,
         measured=np.ones(len(copies), np.bool_),
         events=event_codes[np.argsort(times, kind="stable")].astype(np.int64),

@@ -283,15 +283,16 @@ def _find_longer_crown(
     execution: Execution, paired: Pairing, order: EventOrder, removed: Array
 ) -> tuple[tuple[int, ...], bool]:
     """Return a shortest cycle among the first remaining messages, and whether the search covered them all."""
-    left = np.nonzero((removed == 0) & (paired.send >= 0))[0]
-    left = left[order.rank[paired.send[left]] >= 0]
-    left = left[np.argsort(order.rank[paired.send[left]], kind="stable")]
-    searched = left[:MAX_SEARCHED]
-    among = np.zeros(len(execution.messages), np.uint8)
-    among[searched] = 1
-    mine = (execution.message >= 0) & (among[execution.message] == 1)
-    events = order.events[mine[order.events]]
-    is_whole = len(searched) == len(left)
+    # Only messages that the synchronous replay could not remove can be in a crown. Take the earliest sent.
+    remaining = np.nonzero((removed == 0) & (paired.send >= 0))[0]
+    remaining = remaining[order.rank[paired.send[remaining]] >= 0]
+    remaining = remaining[np.argsort(order.rank[paired.send[remaining]], kind="stable")]
+    searched = remaining[:MAX_SEARCHED]
+    is_searched = np.zeros(len(execution.messages), np.uint8)
+    is_searched[searched] = 1
+    is_searched_event = (execution.message >= 0) & (is_searched[execution.message] == 1)
+    events = order.events[is_searched_event[order.events]]
+    is_whole = len(searched) == len(remaining)
     if not len(events):
         return (), False
     reach = _compute_precedence(execution, paired, events)
@@ -344,11 +345,15 @@ def _find_any_crown(
         path.append(current)
         deliveries = (int(paired.delivered[c]) for c in paired.copies(current))
         events = [int(paired.send[current]), *(e for e in deliveries if e >= 0 and order.rank[e] >= 0)]
-        before = [int(stuck_at[execution.process[e]]) for e in events]
-        others = [int(execution.message[b]) for b in before if b >= 0 and execution.message[b] != current]
-        if not others:
+        stuck_events = [int(stuck_at[execution.process[e]]) for e in events]
+        blockers = [
+            int(execution.message[stuck])
+            for stuck in stuck_events
+            if stuck >= 0 and execution.message[stuck] != current
+        ]
+        if not blockers:
             return _self_message_crown(execution, paired, order, current)
-        current = others[0]
+        current = blockers[0]
     return tuple(reversed(path[path.index(current) :]))
 
 

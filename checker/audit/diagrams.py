@@ -157,6 +157,8 @@ def _build_trace(builder: DocumentBuilder, numbers: dict[int, int], events: Sequ
     """Convert an excerpt to a trace. `numbers` maps the processes that it shows to their numbers in the trace."""
     execution, paired = builder.analysis.execution, builder.analysis.paired
     assert execution is not None and paired is not None
+    # `e`, `m`: an event and a message of the log. `p`, `d`: processes of the trace, from 1. `packets` numbers the
+    # copies in transit by (m, d), and `violated` is the step of the early delivery.
     ids: dict[int, MessageId] = {}
     messages: dict[int, Message] = {}
     packets: dict[tuple[int, int], int] = {}

@@ -111,18 +111,19 @@ class DocumentBuilder:
 
     def _describe_check(self) -> dict[str, Any]:
         """Return what was compared, and the findings by consumer and topic and by key."""
-        handlers, check, guess = self.analysis.handlers, self.analysis.check, self.analysis.key_check
+        handlers, check, by_likely_key = self.analysis.handlers, self.analysis.check, self.analysis.key_check
         if handlers is None:
             return dict(NOTHING_COMPARED)
         kinds = {"early": check.early, "race": check.races, "undecided": check.undecided}
         keys = {kind: list_keys(handlers, pairs) for kind, pairs in kinds.items()}
         within = None
-        if guess:
-            involved = np.concatenate([guess.early.event, guess.races.other])
+        if by_likely_key:
+            # No --key was given, but a field looks like a key. Say how much would remain if it were given.
+            involved = np.concatenate([by_likely_key.early.event, by_likely_key.races.other])
             within = {
                 "early": int(np.isin(check.early.event, involved).sum()),
-                "findings": len(join_pairs(guess.early, guess.races).event),
-                "undecided": len(guess.undecided.event),
+                "findings": len(join_pairs(by_likely_key.early, by_likely_key.races).event),
+                "undecided": len(by_likely_key.undecided.event),
             }
         return {
             "ordered_pairs": check.pairs,
@@ -130,7 +131,9 @@ class DocumentBuilder:
             "not_compared": {cause: count for cause, count in check.not_compared.items() if count},
             "compares_clocks": check.uses_clocks,
             "races": len(check.races.event),
-            "groups": [g for kind, pairs in kinds.items() for g in group_findings(handlers, kind, pairs, self.files)],
+            "groups": [
+                group for kind, pairs in kinds.items() for group in group_findings(handlers, kind, pairs, self.files)
+            ],
             "keys": keys if handlers.rules.key else None,
             "within_key": within,
         }
@@ -141,6 +144,7 @@ class DocumentBuilder:
             processes = 0 if execution is None else len(execution.processes)
             events = 0 if execution is None else execution.events
             return {"processes": processes, "events": events, "messages": 0, "copies": 0, "undelivered": 0}
+        # Remote calls carry causality, but do not count as messages.
         calls = len(self.analysis.handlers.calls) if self.analysis.handlers else 0
         copies = int((paired.copy_end - paired.copy_start).sum()) - calls
         return {

@@ -3,6 +3,10 @@
 An *ordered pair* is two deliveries that had to be in order. These pairs are the evidence for "holds": a log without one
 could not have shown a violation. The exceptions are small, complete logs, in which the absence of pairs is a fact about
 the run, and no gap in what the audit saw.
+
+Example: with `--key id`, where every message has its own id, no two deliveries are compared. `find_cause` then returns
+"distinct-keys", and `Evidence.check` turns that into "incomplete" with the advice in `CAUSES`. `consumers` defines
+consumers and replicas, and `ordered_pairs` defines lanes.
 """
 
 from __future__ import annotations

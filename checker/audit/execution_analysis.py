@@ -5,6 +5,17 @@ synchronous communication, see `crowns`), `causal` (d delivers a message only af
 its causal past), `fifo` (the same for messages from one sender to d), `none`. A multicast is one send with a delivery
 at each destination. A *copy* is a message on its way to one destination. `EVENTS` is the schema of parsed log lines
 (see `tables`).
+
+`analyse_execution` takes these steps:
+
+- Remove unusable lines, and put the events in the order in which they happened.
+- Identify the messages, by their ids (`message_ids`) or from vector clocks (`clock_inference`).
+- Pair deliveries with sends (`message_pairs`), and find those that are *early*: ahead of a causal predecessor. A plain
+  log goes to `early_deliveries`. One with keys, retries or handlers that take time goes to `handler_order`, which
+  defines *attempts* and *races*.
+- Classify the execution, and find the simplest example of a violation.
+
+Whatever leaves the answer in doubt is reported as a *problem*, with a code from `PROBLEM_CODES`.
 """
 
 from __future__ import annotations
@@ -167,7 +178,7 @@ def analyse_execution(
 def _remove_unusable_rows(analysis: Analysis, table: pa.Table, words: Vocabulary) -> pa.Table:
     """Report and remove the broken lines, and turn the events without a known verb into local events."""
     kinds = table["kind"].to_numpy()
-    if (kinds < OTHER).any():
+    if (kinds < OTHER).any():  # the kinds below OTHER are lines that are not events
         broken = table.filter(kinds == BROKEN)
         codes = pc.fill_null(broken["word"], "broken-line")
         for code in pc.unique(codes).to_pylist():
@@ -198,6 +209,7 @@ def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> tu
         has_ids = table["message"].null_count < table.num_rows
         clocked = table.filter(pc.is_valid(table["clock"]))
         execution, problems, ambiguities = infer_execution(clocked, words)
+        # With ids, a receipt that brings no news is no problem: the ids show whether it was overtaken.
         others = [problem for problem in problems if problem.code != "nothing-new"]
         if not has_ids and execution and execution.source is not None:
             named = add_ids_from_texts(clocked, words, execution.source[execution.kind == DELIVER].tolist())
@@ -212,6 +224,7 @@ def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> tu
 
 
 def _report_rows(analysis: Analysis, table: pa.Table, code: str, text: str) -> None:
+    """Report a problem for each row of `table`. `text` may name columns, such as `{text}`."""
     listed = table.slice(0, MAX_LISTED).to_pylist()
     analysis.report([LogProblem(row["file"], row["line"], code, text.format(**row)) for row in listed])
     if listed:
@@ -258,11 +271,11 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
     backward_events = events[1:][(np.diff(execution.time[events]) < 0) & (np.diff(execution.process[events]) == 0)]
     if not len(backward_events):
         return
-    other, table = Analysis(analysis.name, "incomplete"), _sort_by_time(table)
-    _check_order(other, build_execution(analysis.name, table, []), table, rules)
-    is_different = other.is_violated != analysis.is_violated or analysis.problem_counts["cycle"]
-    if not other.problem_counts["cycle"] and is_different:
-        e, verdict = int(backward_events.min()), "is violated" if other.is_violated else "holds"
+    by_times, table = Analysis(analysis.name, "incomplete"), _sort_by_time(table)
+    _check_order(by_times, build_execution(analysis.name, table, []), table, rules)
+    is_different = by_times.is_violated != analysis.is_violated or analysis.problem_counts["cycle"]
+    if not by_times.problem_counts["cycle"] and is_different:
+        e, verdict = int(backward_events.min()), "is violated" if by_times.is_violated else "holds"
         process = shorten(execution.process_name(int(execution.process[e])))
         text = f"the time of {process} goes backwards; by the times, causal order {verdict}"
         analysis.report_at(execution, e, "time-order", text)
@@ -270,6 +283,7 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
 
 
 def _withdraw_violations(analysis: Analysis) -> None:
+    """Drop the violations found, because they rest on an order or on clocks that the log contradicts."""
     analysis.early = analysis.early_fifo = analysis.early[:0]
     analysis.overtook_undelivered = 0
     analysis.check.early = analysis.check.early_fifo = analysis.check.races = Pairs()
@@ -424,12 +438,12 @@ def _report_key_spellings(analysis: Analysis, handlers: Handlers, chosen: Array)
 
 def _find_copies(analysis: Analysis, pairs: Pairs) -> Array:
     """Return the copy that each event delivers. A process that delivers a message for two groups has only one."""
-    e, paired = analysis.execution, analysis.paired
-    assert e is not None and paired is not None
+    execution, paired = analysis.execution, analysis.paired
+    assert execution is not None and paired is not None
     copies = paired.copy[pairs.event]
     for i in np.flatnonzero(copies < 0):
         event = pairs.event[i]
-        copies[i] = next(c for c in paired.copies(e.message[event]) if paired.to[c] == e.process[event])
+        copies[i] = next(c for c in paired.copies(execution.message[event]) if paired.to[c] == execution.process[event])
     return copies  # type: ignore[no-any-return]
 
 
@@ -444,6 +458,7 @@ def link_handlers(analysis: Analysis, pairs: Pairs, index: int) -> ViolatingPair
 
 
 def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing, order: EventOrder) -> None:
+    """Find the early deliveries of a plain log, in which each process must deliver in causal order."""
     held = analysis.held = find_early_deliveries(execution, paired, order)
     if held is None:
         analysis.report_at(execution, 0, "too-large", "too many messages are in transit at once to be checked")
@@ -499,8 +514,9 @@ def _sort_by_delivery(copies: Array, paired: Pairing, order: EventOrder) -> Arra
 
 
 def _report_faults(analysis: Analysis, execution: Execution, paired: Pairing) -> None:
+    """Report the events that pairing had to ignore, such as a delivery without a send."""
     faulty = np.nonzero(paired.fault)[0]
-    for fault, (code, words) in FAULT_MESSAGES.items():
+    for fault, (code, template) in FAULT_MESSAGES.items():
         events = faulty[paired.fault[faulty] == fault]
         if not len(events):
             continue
@@ -508,12 +524,13 @@ def _report_faults(analysis: Analysis, execution: Execution, paired: Pairing) ->
             m = int(execution.message[e])
             first = int(execution.line[paired.send[m]]) if fault == message_pairs.SENT_TWICE else 0
             other = f"{first:,}" if first else shorten(execution.process_name(int(execution.process[e])))
-            text = words.format(shorten(execution.message_name(m)), other)
+            text = template.format(shorten(execution.message_name(m)), other)
             analysis.report_at(execution, e, code, text)
         analysis.problem_counts[code] = len(events)
 
 
 def _report_cycle(analysis: Analysis, execution: Execution, paired: Pairing, order: EventOrder) -> None:
+    """Report deliveries that wait for each other's sends, which no real run can have."""
     events = find_causal_cycle(execution, paired, order)
     if not events:
         return

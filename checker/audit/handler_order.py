@@ -4,6 +4,21 @@ An *attempt* is one delivery event, with the time at which its handler ended if 
 message counts. For messages a and b, where the send of a causally precedes that of b, b is *early* if it was handled
 before a. Handlers of one key that overlap are a *race*. Different processes are compared by their clocks, and a pair
 that lies within the skew is *undecided*.
+
+A *handler* is the code that processes a delivered message. Example: "create" and then "cancel" are sent for order 17,
+the *key*. If replica 2 handles "cancel" from 10.0 s to 10.1 s, and replica 1 handles "create" from 10.5 s, then
+"cancel" is early, unless the *skew* (the error of the clocks, --skew) could explain the gap.
+
+Every check has the same shape:
+
+- `Handlers.choose` picks the attempts that count.
+- Each gets a *lane*, a number shared by the deliveries that must be in order: its process, or its consumer and key.
+- `Lanes.find_latest` (see `ordered_pairs`) gives each delivery the causal predecessor in its lane that was handled
+  last. The delivery is early if that one came after it. `_pairs` turns the answer into `Pairs`.
+
+`EVENTS` is the table of parsed log lines (see `tables`). A *span* is a timed operation of a distributed trace, a
+*batch* is a set of messages sent or handled at once, and a *call* is a remote call, which carries causality but is not
+checked.
 """
 
 from __future__ import annotations
@@ -140,16 +155,17 @@ class Handlers:
 
     def _mark_failures(self, attempts: Array) -> None:
         """Apply each line that only says that a message failed to the last attempt before it at its process."""
-        e = self.execution
-        lines = np.flatnonzero(self.failed & (e.kind == OTHER) & (e.message >= 0))
-        self.failed &= (e.kind == DELIVER) | (e.kind == RECEIVE)
+        execution = self.execution
+        lines = np.flatnonzero(self.failed & (execution.kind == OTHER) & (execution.message >= 0))
+        self.failed &= (execution.kind == DELIVER) | (execution.kind == RECEIVE)
         if len(lines):
             events = np.union1d(lines, attempts)
-            copy = combine(e.process[events], e.message[events])
+            # Sort attempts and failure lines by (process, message), so that a line directly follows its attempt.
+            copy = combine(execution.process[events], execution.message[events])
             by_copy = np.argsort(copy, kind="stable")
             earlier, later = events[by_copy[:-1]], events[by_copy[1:]]
             is_same_copy = np.diff(copy[by_copy]) == 0
-            self.failed[earlier[is_same_copy & (e.kind[later] == OTHER)]] = True
+            self.failed[earlier[is_same_copy & (execution.kind[later] == OTHER)]] = True
 
     def _tie_batches(self) -> Array:
         """Return the position of each event in its process; the sends or deliveries of a batch share the first."""
@@ -213,17 +229,18 @@ class Handlers:
 
         That is the first or the `last` one; with --attempt successful, among the successful ones if there are any.
         """
-        events, e = self.attempts, self.execution
+        events, execution = self.attempts, self.execution
         if self.rules.attempt == "successful" and self.failed[events].any():
-            copy = combine(self.consumer[events], e.message[events])
+            copy = combine(self.consumer[events], execution.message[events])
+            # Drop the failed attempts, except for a message that never succeeds at this consumer.
             events = events[~self.failed[events] | ~np.isin(copy, copy[~self.failed[events]])]
-        if np.bincount(e.message[events]).max(initial=0) < 2:  # no message has two attempts
+        if np.bincount(execution.message[events]).max(initial=0) < 2:  # no message has two attempts
             return events
         if per_key and np.isfinite(self.start[events]).all():  # only times order the attempts of different replicas
             events = events[np.argsort(self.start[events], kind="stable")]
         events = events[::-1] if last else events
-        receiver = self.consumer[events] if per_key else combine(self.consumer[events], e.process[events])
-        return np.sort(events[np.unique(combine(receiver, e.message[events]), return_index=True)[1]])
+        receiver = self.consumer[events] if per_key else combine(self.consumer[events], execution.process[events])
+        return np.sort(events[np.unique(combine(receiver, execution.message[events]), return_index=True)[1]])
 
     def _pairs(self, events: Array, latest: Array) -> Pairs:
         """Return each of `events` that has an index in `latest`, with the event at that index."""
@@ -231,6 +248,7 @@ class Handlers:
         return Pairs(events[latest >= 0], others, self.execution.message[others].astype(np.int64))
 
     def _lanes(self, events: Array, lane: Array) -> Lanes:
+        """Return the messages of `events`, each in its `lane`, ready for the search of predecessors."""
         return Lanes(self.flow, self.execution.message[events], lane)
 
     def _split_failures(self, events: Array) -> tuple[Array, Array]:
@@ -252,13 +270,13 @@ class Handlers:
 
     def find_undelivered(self) -> Undelivered:
         """Return the copies whose destination never delivers them."""
-        p = self.paired
-        copies = np.flatnonzero(p.delivered < 0)
-        message = p.message_of[copies]
+        paired = self.paired
+        copies = np.flatnonzero(paired.delivered < 0)
+        message = paired.message_of[copies]
         # `Pairing` reserves room for more copies than a message may turn out to have.
-        is_used = (p.copy_start[message] <= copies) & (copies < p.copy_end[message])
-        copies = copies[is_used & (self.order.rank[p.send[message]] >= 0)]
-        return Undelivered(p.message_of[copies], p.to[copies])
+        is_used = (paired.copy_start[message] <= copies) & (copies < paired.copy_end[message])
+        copies = copies[is_used & (self.order.rank[paired.send[message]] >= 0)]
+        return Undelivered(paired.message_of[copies], paired.to[copies])
 
     def count_pairs(self, events: Array) -> OrderCheck:
         """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
@@ -291,6 +309,7 @@ class Handlers:
         check, certain = run(self._with_threads("possible"), chosen), run(self._with_threads("certain"), chosen)
         event, other, _ = certain.early
         process, tick = self.execution.process, self.table["tick"].to_numpy()
+        # Two deliveries of one process at the same tick have no known order.
         is_tied = (other >= 0) & (process[event] == process[other]) & (tick[event] == tick[other])
         early = certain.early.select(~is_tied)
         check.concurrent = check.early.select(~np.isin(check.early.event, early.event))
@@ -299,22 +318,24 @@ class Handlers:
         return check
 
     def _with_threads(self, order: Order) -> Handlers:
+        """Return the same handlers, with no order between concurrent requests of a process (see `concurrency`)."""
         handlers = shallow_copy(self)
         handlers.flow = split_threads(self.flow, self.table, order)
         return handlers
 
     def _check_processes(self, chosen: Array) -> OrderCheck:
         """Check that each process starts its handlers in causal order. `races`: those that end in the other order."""
-        e, sender = self.execution, self.sender
+        execution, sender = self.execution, self.sender
         events, failures = self._split_failures(chosen)
-        check, lane = self.count_pairs(events), e.process[events].astype(np.int64)
+        check, lane = self.count_pairs(events), execution.process[events].astype(np.int64)
         # A process that handles a message once for each of its consumer groups gets a lane for each group.
-        _, first, counts = np.unique(combine(lane, e.message[events]), return_index=True, return_counts=True)
+        _, first, counts = np.unique(combine(lane, execution.message[events]), return_index=True, return_counts=True)
         has_groups = np.isin(lane, lane[first[counts > 1]])
-        lane = np.where(has_groups, len(e.processes) + combine(lane, self.consumer[events]), lane)
+        lane = np.where(has_groups, len(execution.processes) + combine(lane, self.consumer[events]), lane)
         lost, to = self.find_undelivered()
 
         def find_early(lane: Array, lost_lane: Array) -> Pairs:
+            """Return the deliveries ahead of a predecessor in their lane, which comes later or is `lost`."""
             dense = np.unique(lane, return_inverse=True)[1]
             found = self._pairs(events, self._lanes(events, dense).find_latest(self.position[events])[0])
             found = found.select(self.position[found.other] > self.position[found.event])
@@ -322,15 +343,20 @@ class Handlers:
 
         check.early = find_early(lane, to)
         if len(check.early.event):  # FIFO is the same check, with a lane for each sender
-            n = len(e.processes)
-            check.early_fifo = find_early(lane * n + sender[e.message[events]], to.astype(np.int64) * n + sender[lost])
+            n = len(execution.processes)
+            check.early_fifo = find_early(
+                lane * n + sender[execution.message[events]], to.astype(np.int64) * n + sender[lost]
+            )
         check.not_compared["failed"] = len(failures)
         check.skipped = join_pairs(
-            self._find_overtakers(events, e.process[events], e.message[failures], e.process[failures]),
-            self._find_overtakers(events, e.process[events], *self._find_only_received(chosen)),
+            self._find_overtakers(
+                events, execution.process[events], execution.message[failures], execution.process[failures]
+            ),
+            self._find_overtakers(events, execution.process[events], *self._find_only_received(chosen)),
         )
         if self.has_ends:
             found = self._pairs(events, self._lanes(events, lane).find_latest(np.nan_to_num(self.end[events]))[0])
+            # Handlers that start in order may still overlap, and end in the wrong order.
             overlaps = found.select(self._overlap(found.other, found.event))
             check.not_compared["overlaps"] = len(overlaps.event)
             check.races = overlaps.select(self.end[overlaps.other] > self.end[overlaps.event])
@@ -342,13 +368,15 @@ class Handlers:
         A receive span without a handler does not say which message it had, so these are all of the process's topics
         that its consumer never handles.
         """
-        e, send = self.execution, self.paired.send
+        execution, send = self.execution, self.paired.send
         is_sent = (send >= 0) & (self.order.rank[send] >= 0) & ~self.is_call[send]
         messages, processes = [Pairs().message], [Pairs().message]
-        for process in np.unique(e.process[_to_mask(pc.equal(self.table["word"], UNHANDLED))]):
-            own = chosen[e.process[chosen] == process]
-            handled = e.message[chosen[np.isin(self.consumer[chosen], self.consumer[own])]]
-            found = np.setdiff1d(np.flatnonzero(is_sent & np.isin(self.topic, self.topic[e.message[own]])), handled)
+        for process in np.unique(execution.process[_to_mask(pc.equal(self.table["word"], UNHANDLED))]):
+            own = chosen[execution.process[chosen] == process]
+            handled = execution.message[chosen[np.isin(self.consumer[chosen], self.consumer[own])]]
+            found = np.setdiff1d(
+                np.flatnonzero(is_sent & np.isin(self.topic, self.topic[execution.message[own]])), handled
+            )
             messages.append(found)
             processes.append(np.full(len(found), process))
         return np.concatenate(messages), np.concatenate(processes)
@@ -360,9 +388,9 @@ class Handlers:
 
     def _check_keys(self, chosen: Array) -> OrderCheck:
         """Check that each consumer handles the messages of each key in causal order, and one at a time."""
-        e, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
+        execution, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
         events, failures = self._split_failures(chosen[has_key])
-        lane = self._key_lane(self.consumer[events], e.message[events])
+        lane = self._key_lane(self.consumer[events], execution.message[events])
         check = self._compare(events, lane)
         # To overtake a message that fails for good is a violation. But only spans show a failure with certainty:
         # elsewhere, a status may be that of the business object, such as a failed payment.
@@ -372,26 +400,29 @@ class Handlers:
         check.early = join_pairs(check.early, self._find_overtakers(events, lane, missing, missing_lane))
         if len(check.early.event):
             check.early_fifo = self._find_early_by_sender(check.early, events, lane, missing, missing_lane)
-        doubtful = e.message[doubtful_failures]
+        doubtful = execution.message[doubtful_failures]
         check.skipped = join_pairs(
             self._find_overtakers(events, lane, *self._find_unhandled(chosen)),
             self._find_overtakers(events, lane, doubtful, self._key_lane(self.consumer[doubtful_failures], doubtful)),
         )
         check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures)}
         # If each message has one handler and the log names no consumers, the processes may be unrecognised replicas.
-        if not (self.names_consumers or e.known.any()) and np.bincount(e.message[events]).max(initial=0) == 1:
-            everywhere = self._lanes(events, self.key[e.message[events]]).count_pairs()
+        if (
+            not (self.names_consumers or execution.known.any())
+            and np.bincount(execution.message[events]).max(initial=0) == 1
+        ):
+            everywhere = self._lanes(events, self.key[execution.message[events]]).count_pairs()
             check.not_compared["processes"] = everywhere - check.pairs
         return check
 
     def _find_missing(self, events: Array, failures: Array) -> tuple[Array, Array]:
         """Return the messages that a consumer of `events` certainly lacks (failed or undelivered), and their lanes."""
-        e = self.execution
-        consumer_of = np.full(len(e.processes), -1)
-        consumer_of[e.process[events]] = self.consumer[events]
+        execution = self.execution
+        consumer_of = np.full(len(execution.processes), -1)
+        consumer_of[execution.process[events]] = self.consumer[events]
         lost, to = self.find_undelivered()
         matters = (self.key[lost] >= 0) & (consumer_of[to] >= 0)
-        messages = np.concatenate([e.message[failures], lost[matters]])
+        messages = np.concatenate([execution.message[failures], lost[matters]])
         consumers = np.concatenate([self.consumer[failures], consumer_of[to[matters]]])
         return messages, self._key_lane(consumers, messages)
 
@@ -408,13 +439,15 @@ class Handlers:
         return found.select(np.isin(found.event, early.event))
 
     def _key_lane(self, consumer: Array, message: Array) -> Array:
+        """Return one lane number for each combination of a consumer and the key of a message."""
         return consumer.astype(np.int64) * len(self.keys) + self.key[message]  # type: ignore[no-any-return]
 
     def _find_unhandled(self, chosen: Array) -> tuple[Array, Array]:
         """Return the messages without destinations that a consumer of their topic never tries, and their lanes."""
-        e, send = self.execution, self.paired.send
-        is_open = (send >= 0) & (self.key >= 0) & (e.known[send] == 0) & (self.order.rank[send] >= 0)
-        is_handled = np.bincount(e.message[chosen], minlength=len(send)) > 0
+        execution, send = self.execution, self.paired.send
+        # The candidates are sent with a key, and without named destinations.
+        is_open = (send >= 0) & (self.key >= 0) & (execution.known[send] == 0) & (self.order.rank[send] >= 0)
+        is_handled = np.bincount(execution.message[chosen], minlength=len(send)) > 0
         if self.names_consumers:
             is_open &= ~is_handled
         else:  # the log does not say who the replicas are, so another handler of the topic may be one
@@ -423,7 +456,7 @@ class Handlers:
         if not len(candidates):
             return candidates, candidates
         for consumer in np.unique(self.consumer[chosen]):
-            own = e.message[chosen[self.consumer[chosen] == consumer]]
+            own = execution.message[chosen[self.consumer[chosen] == consumer]]
             found = candidates[np.isin(self.topic[candidates], self.topic[own]) & ~np.isin(candidates, own)]
             found = found[np.isin(self.key[found], self.key[own])]
             messages.append(found)

@@ -3,6 +3,10 @@
 Each process keeps a vector clock that counts the sends in its causal past. Suppose that p sends a and then b to q, and
 q delivers b first. If the send of a names q, the monitor reports the violation at once: a is in `Monitor.undelivered`
 and in the past of b. Otherwise it reports it when q delivers a, which is in the past of b in `_Process.newest`.
+
+This is the check of `precede audit --follow`. Events of different processes may be read in any order, so a delivery
+whose send is still unknown waits, together with the later events of its process. Only the last `window` sends are
+remembered; `EVENTS` is the table of parsed log lines (see `tables`).
 """
 
 from __future__ import annotations
@@ -161,6 +165,7 @@ class Monitor:
     def _matching_sends(self, event: Event) -> list[_SentMessage]:
         """Return the sends that a delivery may belong to."""
         found = self.by_id.get(event.message, [])
+        # Topic and sender narrow the choice only if the id is ambiguous, or is a bare number and so may be reused.
         if event.channel and (len(found) > 1 or event.message.isdigit()):
             found = [sent for sent in found if sent.event.channel in (event.channel, None)]
         if event.sender and (len(found) > 1 or event.message.isdigit()):
@@ -169,6 +174,7 @@ class Monitor:
         return [sent for sent in found if not sent.dests or self._destination_name(sent, event.process)]
 
     def _destination_name(self, sent: _SentMessage, process: str) -> str | None:
+        """Return the name by which a send addresses `process`; None if it does not."""
         if process in sent.dests:
             return process
         return next((name for name in sent.dests if resolve_process_name(name, self.processes) == [process]), None)
@@ -182,6 +188,8 @@ class Monitor:
         if repeats and not dests:
             yield Finding(False, event.line, f"{event.name} is sent again (first in line {repeats[0].event.line:,})")
             return
+        # The same id with new destinations continues a multicast. But a bare number after other sends is a new message,
+        # since the sender may count for each destination.
         if repeats and (repeats[-1].number == process.past[process.index] or not event.message.isdigit()):
             sent = repeats[-1]  # a further line of the same send
         else:

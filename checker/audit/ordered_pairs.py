@@ -3,6 +3,11 @@
 Causality flows through all messages, whatever their lanes. For one sender at a time, a pass over the events finds how
 many of its sends precede each message; a merge within each lane then finds each message's predecessors from that
 sender. So time is (senders x events), and neither time nor memory depends on the number of lanes.
+
+A *lane* is a set of deliveries that must be in causal order among themselves. Example: p sends a, b and c, and only a
+and c have the key 17. The lane of that key has one *ordered pair*, (a, c), and a is the *predecessor* of c. If `value`
+is the position of each delivery, `Lanes.find_latest` gives c its predecessor that is delivered last, and the caller
+reports c as early if that position is greater than its own.
 """
 
 from __future__ import annotations

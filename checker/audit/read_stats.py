@@ -1,6 +1,9 @@
 """Statistics on how much of each log the readers understood, and detection of files that form one execution.
 
 A *doubt* is a message that explains why the audit cannot conclude that causal order holds, and how to fix that.
+
+For example, if half of the lines of a log were skipped, "no violation" would mean little. `LogSurvey` counts the parsed
+lines (`EVENTS`, see `tables`) of each log into a `ReadStats`, whose `doubts` then make the verdict "incomplete".
 """
 
 from __future__ import annotations
@@ -79,10 +82,12 @@ class ReadStats:
         self.keys += len(kinds) - rows["key"].null_count
         self.broken += int((kinds == BROKEN).sum())
         is_other = (kinds == OTHER) | (kinds == UNCLEAR)
+        # The kinds from OTHER on are events; those below are broken or skipped lines.
         self.messages += int(((kinds > OTHER) & ~is_other).sum())
         if self.log.form.layout.sampled_fields("kind") and not self.log.form.layout.sampled_fields("clock"):
             self.without_kind.add(lines[is_other & np.asarray(pc.is_null(rows["word"]))])
         self.skipped.add(lines[kinds == IGNORED])
+        # Collect the verbs that the vocabulary does not know, with their lines.
         for kind, words in ((UNCLEAR, self.unknown), (OTHER, self.other)):
             kind_words = rows["word"].filter(kinds == kind)
             for word in pc.unique(kind_words).drop_null()[:MAX_WORDS].to_pylist():
@@ -195,9 +200,11 @@ def join_per_process_logs(all_stats: Sequence[ReadStats]) -> dict[str, str]:
                 groups.setdefault(pattern, []).append(stats)
     names: dict[str, str] = {}
     for pattern, group in sorted(groups.items(), key=lambda item: -len(item[1])):
+        # The largest groups come first and keep their files. Each file of a group must have a different process.
         if 1 < len(group) == len({process for stats in group for process in stats.processes}):
             for stats in group:
                 default = stats.log.default
+                # Rename only the executions that are named after their file: "FILE" or "FILE: PART".
                 for name in (name for name in stats.executions if f"{name}: ".startswith(f"{default}: ")):
                     names.setdefault(name, pattern + name.removeprefix(default))
     return names

@@ -2,6 +2,10 @@
 
 An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete. A *crown* is a cycle
 of messages that rules out synchronous communication.
+
+This module only formats. `documents` builds the documents, and `support.formats.audit` describes their fields. A
+delivery is *early* if it comes before that of a causal predecessor, the *late* message; a *race* is an overlap of two
+handlers of one key.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
 """Find the log files that the user named, detect the format of each, and read all their events into one table.
 
 An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete.
+
+`find_logs` turns paths into `Log` objects, and `read_all` reads them into `tables.EVENTS`. An unreadable file that the
+user named is an error. One that was only found in a folder is left out: with a doubt if it is named like a log, else
+with a note.
 """
 
 from __future__ import annotations
@@ -120,6 +124,7 @@ def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
             if is_inside and path.suffix in NON_LOG_SUFFIXES:
                 raise EnvironmentProblem(f"{path}: no log, by the ending of its name")
             form = detect_format(path, reading)
+            # If no field names the process, each file is taken as the log of one process.
             has_no_host = form.parser and "process" not in form.layout.fields
             if has_no_host or (len(files) > 1 and form.layout.missing == ["process"]):
                 process = _name_process(path, names, endings)

@@ -1,6 +1,12 @@
 """`precede audit --follow`: monitor a growing log file, or standard input, and check each line as it arrives.
 
 A *doubt* is a reason why the verdict cannot be "holds". A monitor remembers the last `window` messages.
+
+`follow` decodes chunks of bytes into lines, and feeds them to a `_Follower`. That detects the format from the first
+lines, parses each line into a row of `tables.EVENTS`, and checks it in one of two ways. Plain sends and deliveries go
+to a `Monitor`, which checks each event at once with vector clocks. Logs with keys, replicas, failures or spans go to a
+`Window`, which repeats the ordinary audit on the latest lines. "Holds" also needs an *ordered pair*: two deliveries
+that had to be in order (see `evidence`).
 """
 
 from __future__ import annotations
@@ -135,6 +141,7 @@ def follow(
 
 
 def _decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
+    """Yield the lines that each chunk completes. The first four bytes tell the encoding."""
     buffer, decoder, head = LineBuffer(), None, b""
     for chunk in chunks:
         if decoder is None:
@@ -183,13 +190,13 @@ class _Follower:
         self.processes_by_kind: dict[int, set[str]] = {RECEIVE: set(), DELIVER: set()}
         self.line = self.violations = self.problems = self.deliveries = self.pairs = 0
         self.remembered = 0  # messages in all monitors
-        self.latest: Window | None = None
-        self.tables: list[pa.Table] = []  # the events in `latest`
+        self.latest: Window | None = None  # the window over the latest lines, once the log needs one
+        self.tables: list[pa.Table] = []  # the events in that window
+        self.spans: list[Span] = []  # or its spans
+        self.held = self.analysed = 0  # how many of them, and the last line that was analysed
         self.unpaired: list[pa.Table] | None = []
         """The events so far, while the monitors have compared no pair; None once there are too many to keep."""
         self.unpaired_rows = 0
-        self.spans: list[Span] = []  # or its spans
-        self.held = self.analysed = 0  # how many of them, and the last line that was analysed
         self.field_error: UsageError | None = None
         self.reads: deque[_Read] = deque()  # the recent ones, for SEND_TIMEOUT
 
@@ -243,6 +250,7 @@ class _Follower:
         self.emit(f"{self.name}:{line}: withdrawn: later lines overturn this violation")
 
     def _read_window(self) -> pa.Table:
+        """Return the `EVENTS` rows of the lines in the window."""
         if not self.spans:
             return pa.concat_tables([EVENTS.empty_table(), *self.tables])
         try:
@@ -253,6 +261,7 @@ class _Follower:
         return SpanEvents(self.spans, attributes).build_table(self.name)
 
     def _drop_lines(self, last: int) -> None:
+        """Remove the lines up to `last` from the window."""
         self.spans = [span for span in self.spans if span.line > last]
         self.tables = [
             kept for table in self.tables if (kept := table.filter(pc.greater(table["line"], last))).num_rows
@@ -373,6 +382,7 @@ class _Follower:
         if event.kind == RECEIVE:
             monitors[DELIVER].expect_delivery(event)
         for kind, monitor in monitors.items():
+            # A monitor gets the sends and its own kind. That for receipts is no longer fed once deliveries are checked.
             if event.kind in (SEND, kind) and kind in (DELIVER, self.checked_kind):
                 before, pairs, size = monitor.deliveries, monitor.pairs, monitor.size
                 findings = list(monitor.observe(event))

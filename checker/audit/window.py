@@ -2,6 +2,9 @@
 
 The window holds the events or spans of one to two times --window messages. When it is full, the older half is dropped.
 A line's problems are counted only once later lines could have resolved them: a send may be logged after its delivery.
+
+Such a line is *settled*. A violation is reported at once, and *withdrawn* if it is gone when its line is settled.
+`stream` owns the lines and calls `Window.analyse`. `EVENTS` is the table of parsed lines (see `tables`).
 """
 
 from __future__ import annotations
@@ -80,18 +83,19 @@ class Window:
         self.next_analysis = time.monotonic() + IDLE_FACTOR * (time.monotonic() - started)
 
     def _find_violations(self, analysis: Analysis, settle: int, found: set[tuple[str, str, str]]) -> Iterator[Finding]:
+        """Yield the violations that are not reported yet, and add the identities of all to `found`."""
         if (handlers := analysis.handlers) is None:
             return
-        e = handlers.execution
+        execution = handlers.execution
         for kind, pairs in (("early", analysis.check.early), ("race", analysis.check.races)):
-            lines = e.line[pairs.event]
+            lines = execution.line[pairs.event]
             for index in np.flatnonzero((pairs.other >= 0) | (lines <= settle)):  # a missing delivery may yet come
-                one = describe_finding(handlers, pairs, int(index), [""])
-                found.add(identity := (analysis.name, one["process"], one["message"]))
+                finding = describe_finding(handlers, pairs, int(index), [""])
+                found.add(identity := (analysis.name, finding["process"], finding["message"]))
                 if identity not in self.reported:
-                    self.reported[identity] = one["line"]
-                    text = format_finding(kind, one)
-                    yield Finding(True, one["line"], f"race: {text}" if kind == "race" else text)
+                    self.reported[identity] = finding["line"]
+                    text = format_finding(kind, finding)
+                    yield Finding(True, finding["line"], f"race: {text}" if kind == "race" else text)
 
     def _settle(self, analysis: Analysis, settle: int, keep: int) -> Iterator[Finding]:
         """Count the deliveries and report the problems of the lines that are new up to `settle`."""
@@ -101,20 +105,21 @@ class Window:
                 yield Finding(False, problem.line, problem.text)
         for code, count in analysis.problem_counts.items():
             lines = [problem.line for problem in analysis.problems if problem.code == code]
+            # Only the first problems of each code are listed, so the others have no line to be settled by.
             if count > len(lines) and code not in ("never-sent", "unmatched-span"):  # those also come from dropping
                 self.doubts.setdefault(code, PROBLEM_CODES[code])
         if (handlers := analysis.handlers) is None:
             return
-        e, paired = handlers.execution, handlers.paired
-        is_new = (e.line > self.settled) & (e.line <= settle)
+        execution, paired = handlers.execution, handlers.paired
+        is_new = (execution.line > self.settled) & (execution.line <= settle)
         self.totals["deliveries"] += int(is_new[handlers.attempts].sum())
-        self.processes = max(self.processes, len(e.processes))
+        self.processes = max(self.processes, len(execution.processes))
         lacks_send = (paired.fault == NEVER_SENT) & is_new
-        sends = paired.send[(paired.send >= 0) & (paired.deliveries == 0)]
-        if lacks_send.any() or (keep and (e.line[sends] <= keep).any()):
+        undelivered_sends = paired.send[(paired.send >= 0) & (paired.deliveries == 0)]
+        if lacks_send.any() or (keep and (execution.line[undelivered_sends] <= keep).any()):
             self.doubts.setdefault("window", "a message's send and delivery are not both within --window")
-        guess = analysis.key_check
-        if guess and len(join_pairs(guess.early, guess.races, guess.undecided).event):
+        by_likely_key = analysis.key_check
+        if by_likely_key and len(join_pairs(by_likely_key.early, by_likely_key.races, by_likely_key.undecided).event):
             self.doubts.setdefault("key", "messages of one key may be out of order across replicas; give --key FIELD")
         self.totals.update(analysis.check.not_compared, clocks=analysis.check.uses_clocks)
         self.evidence.add(analysis.name, analysis.check.pairs, analysis.why_no_pairs)

@@ -2,6 +2,15 @@
 
 The clock may appear anywhere in a line. The reader infers which word names the host (the process): it is the word whose
 own clock entry counts that host's events.
+
+Example: in the lines
+
+    INFO alice {"alice":1} starts
+    INFO alice {"alice":2, "bob":1} got a reply
+
+the word before the clock names an entry that grows by one from line to line, and "INFO" names none.
+`infer_clock_layout` scores each of the `HOST_POSITIONS` in this way on the first lines, and `read_entries` then reads
+the whole log with the best one.
 """
 
 from __future__ import annotations
@@ -102,27 +111,34 @@ def parse_clock_line(line: str) -> ClockLine | None:
 def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
     """Infer the layout from a log's first lines. Return None if they have no clocks with hosts."""
     lines = _group_by_container(lines)
-    parsed = ((i, one) for i, (_, line) in enumerate(lines) if (one := parse_clock_line(line)))
+    parsed = ((i, split) for i, (_, line) in enumerate(lines) if (split := parse_clock_line(line)))
     sample = dict(islice(parsed, SAMPLE_SIZE))
-    by_type = {cls: [one for one in sample.values() if isinstance(one.clock, cls)] for cls in (dict, list)}
-    scores = {(cls, at): _score_host_position(by_type[cls], at) for cls in by_type for at in HOST_POSITIONS}
+    by_type = {form: [split for split in sample.values() if isinstance(split.clock, form)] for form in (dict, list)}
+    scores = {
+        (form, candidate): _score_host_position(by_type[form], candidate)
+        for form in by_type
+        for candidate in HOST_POSITIONS
+    }
     clock_type, position = max(scores, key=scores.__getitem__)
     if not scores[clock_type, position]:
         return None
-    good = {i: one for i, one in sample.items() if isinstance(one.clock, clock_type) and one.has_host_at(position)}
+    fitting = {
+        i: split for i, split in sample.items() if isinstance(split.clock, clock_type) and split.has_host_at(position)
+    }
     numbers = [number for number, _ in lines]
     # Another position is a rival if it scores the same, but groups the lines into hosts differently.
     rivals = (
-        f"line {numbers[i]:,}: both `{shorten(one.host(position))}` and `{shorten(one.host(other))}` fit as the host"
+        f"line {numbers[i]:,}: both `{shorten(split.host(position))}` and "
+        f"`{shorten(split.host(other))}` fit as the host"
         for other in HOST_POSITIONS
         if scores[clock_type, other] == scores[clock_type, position]
         and _partition_by_host(by_type[clock_type], other) != _partition_by_host(by_type[clock_type], position)
-        for i, one in good.items()
-        if one.host(other) != one.host(position)
+        for i, split in fitting.items()
+        if split.host(other) != split.host(position)
     )
     # If most lines have only a host and a clock, the text of each event is on a line of its own.
-    bare = [one for one in good.values() if len(one.other_words) <= 1]
-    return ClockLayout(position, 2 if 2 * len(bare) > len(good) else 1, clock_type, next(rivals, None))
+    bare = [split for split in fitting.values() if len(split.other_words) <= 1]
+    return ClockLayout(position, 2 if 2 * len(bare) > len(fitting) else 1, clock_type, next(rivals, None))
 
 
 def _text_offset(lines: Sequence[Line], clocks: set[int]) -> int:
@@ -151,19 +167,23 @@ def _partition_by_host(lines: Sequence[ClockLine], position: HostPosition) -> li
 
 def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> int:
     """Score one point per line that can have its host at `position`, and one per tick of that host's clock."""
-    last: dict[str, dict[str | int, int]] = {}
+    latest_clocks: dict[str, dict[str | int, int]] = {}
+    # By host, how often each entry grew by exactly 1. In an array, the host's own entry is unknown: the best one
+    # counts.
     ticks: dict[str, Counter[str | int]] = {}
     score = 0
     for line in (line for line in lines if line.has_host_at(position)):
         host = line.host(position)
-        now: dict[str | int, int]
-        now = {host: line.clock[host]} if isinstance(line.clock, dict) else dict(enumerate(line.clock))
-        before, last[host] = last.get(host, {}), now
-        ticks.setdefault(host, Counter()).update(k for k, count in now.items() if count == before.get(k, 0) + 1)
-        if all(count >= before.get(k, 0) for k, count in now.items()):  # one host's clock never goes back
+        entries: dict[str | int, int]
+        entries = {host: line.clock[host]} if isinstance(line.clock, dict) else dict(enumerate(line.clock))
+        before, latest_clocks[host] = latest_clocks.get(host, {}), entries
+        ticks.setdefault(host, Counter()).update(
+            entry for entry, count in entries.items() if count == before.get(entry, 0) + 1
+        )
+        if all(count >= before.get(entry, 0) for entry, count in entries.items()):  # one host's clock never goes back
             score += 1
     # An array has an entry for each host, so a word with more values than that is something else.
-    if lines and isinstance(lines[0].clock, list) and len(last) > max(len(line.clock) for line in lines):
+    if lines and isinstance(lines[0].clock, list) and len(latest_clocks) > max(len(line.clock) for line in lines):
         return 0
     return score + sum(max(counts.values(), default=0) for counts in ticks.values())
 
@@ -172,6 +192,7 @@ def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, 
     """Yield the events of a log, each at the line of its clock, and the lines that belong to no event."""
     lines = _group_by_container(lines) if layout.lines == 2 else lines
     records, good = _parse_clock_lines(layout, lines)
+    # With two lines per event, the text of the clock in line i is in line i + side.
     side = _text_offset(lines, good) if layout.lines == 2 else 0
     # The line beside a good clock is its text, even if that quotes a clock. Other clocks take what lines remain.
     texts = {i + side for i in good} - good

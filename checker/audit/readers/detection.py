@@ -2,6 +2,11 @@
 
 A *record* is the dict of one line's fields. An *entry* is a line number with its record, or with a mark that the line
 was skipped. A *layout* maps field names to their meanings. A *doubt* is a reason why the audit is incomplete.
+
+`detect_format` first tests for formats with a sure sign, such as Parquet, spans or a JSON document. Any other log is
+parsed on trial in each line format (`_candidate_formats`). For example, `node=a op=send id=1` parses as logfmt, with a
+verb and a message id, so it counts as an event for that format. The format with the most events wins, and a tie between
+formats that explain different lines is an error.
 """
 
 from __future__ import annotations
@@ -214,6 +219,7 @@ def _infer_entry_layout(entries: Iterable[Entry], options: ReadOptions) -> Field
     found = [record for _, record in entries]
     records = [record for record in found if isinstance(record, dict)]
     layout = infer_layout(records, options.fields, options.words)
+    # Records without a kind may pass as unrelated output only if most lines could be parsed at all.
     return layout if 2 * len(records) > len(found) else replace(layout, has_other_output=False)
 
 

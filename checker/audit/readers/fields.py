@@ -1,6 +1,11 @@
 """Infer the meaning of each field of a log from the field names and from their values in the first records.
 
 A *meaning* is one of the audit's standard fields, such as process, kind or message; see `FIELD_NAMES`.
+
+Example: the record `{"svc": "shop", "op": "publish", "msgId": 7}` gives process = svc, kind = op and message = msgId. A
+name only makes a field a candidate. Where several fit, the values decide: the kind must hold known verbs, and the
+message id should occur in both sends and receipts. `infer_layout` returns the choice as a `FieldLayout`; --field
+overrides it. A *record* is the dict of one line's fields, and a *doubt* is a reason why the audit is incomplete.
 """
 
 from __future__ import annotations
@@ -125,6 +130,7 @@ def _inner(name: str) -> str:
 
 def guess_key_field(names: Iterable[str]) -> list[str]:
     """Return the field that most likely holds the key of a message, in a list; an empty list if none does."""
+    # `lastindex` is the number of the group of `KEY_NAMES` that matched.
     ranks = {name: found.lastindex or 0 for name in names if (found := KEY_NAMES.fullmatch(normalise_name(name)))}
     return sorted(ranks, key=ranks.__getitem__)[:1]
 
@@ -177,6 +183,7 @@ class _Sample:
                 is_usable = name in self.values or (len(self.values) < MAX_FIELDS and not _SURROGATE.search(name))
                 if is_usable and value not in (None, ""):
                     self.values.setdefault(name, {})[row] = value
+        # The user's names may differ in case and punctuation, and may omit "outer." if that is unambiguous.
         inner_names = Counter(_inner(name) for name in self.values)
         by_normal_name = {_inner(name): name for name in self.values if inner_names[_inner(name)] == 1}
         by_normal_name |= {normalise_name(name): name for name in self.values}
@@ -185,7 +192,7 @@ class _Sample:
             for meaning, name in overrides.items()
         }
         self.key = self.fields.pop("key", None)  # the key may have another meaning too, such as the partition
-        self.kinds: dict[int, int | None] = {}
+        self.kinds: dict[int, int | None] = {}  # by row, for those with a kind field; None for an unknown verb
 
     def layout(self) -> FieldLayout:
         """Assign fields to all meanings, and return the layout with the ignored fields and the warnings."""
@@ -224,7 +231,11 @@ class _Sample:
         self.fields["key"] = guessed if self.key is None else self.key
 
     def _has_other_output(self) -> bool:
-        """Return whether there are records without a kind, and fewer of them than events may be about messages."""
+        """Return whether the records without a kind look like unrelated output of the program.
+
+        One that mentions a message id or a verb is a suspect: it may be an event that was not understood. Some must be
+        above suspicion, and there must be fewer suspects than events.
+        """
         ids = {id for row, id in self._column("message").items() if self.kinds.get(row)}
         if not ids:
             return False
@@ -266,13 +277,16 @@ class _Sample:
         self.fields.setdefault(meaning, chosen)
 
     def _column(self, meaning: str) -> dict[int, str]:
+        """Return, by row, the value of the first field with this meaning that the row has."""
         names = reversed(self.fields[meaning])
         return {row: to_string(value).strip() for name in names for row, value in self.values.get(name, {}).items()}
 
     def _distinct_values(self, name: str, *kinds: int) -> set[str]:
+        """Return the values of a field; with `kinds`, only those in events of these kinds."""
         return {to_string(v) for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds}
 
     def _holds_clocks(self, name: str) -> bool:
+        """Return whether one of the first values of a field is a vector clock. `ts`, for one, may be a time."""
         texts = map(to_string, list(self.values[name].values())[:20])
         return any(text[:1] in "{[(<m" and not isinstance(parse_clock(text), str) for text in texts)
 
@@ -325,6 +339,7 @@ class _Sample:
         self._assign("service", self._candidates("service"))
 
     def _processes_in(self, name: str, *kinds: int) -> set[str]:
+        """Return the names that a field lists; with `kinds`, only those in events of these kinds."""
         values = (v for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds)
         return {process for value in values for process in parse_process_list(value) or ()}
 
@@ -339,6 +354,7 @@ class _Sample:
 
         def rank(name: str) -> tuple[bool | int, ...]:
             received = self._distinct_values(name, RECEIVE, DELIVER)
+            # The first three spellings, such as "messageid", can mean nothing else.
             is_id = normalise_name(name) in FIELD_NAMES["message"][:3] or (name == "message" and not is_prose(name))
             is_mostly_unmatched = 2 * count_matches(name) < len(received)
             return is_mostly_unmatched, not is_id, is_prose(name), -len(self._distinct_values(name, SEND))

@@ -39,6 +39,8 @@ def read_json_values(path: Path, skip_broken_lines: bool = False) -> Iterator[tu
     With `skip_broken_lines`, yield `Skipped` instead, and go on at the next line that begins with a brace.
     """
     text, decoder = _COMMENT.sub("", read_whole_text(path)), json.JSONDecoder()
+    # `line` is the line at the index `counted`, and `offset` is the end of the last value. The brackets of outer arrays
+    # are skipped like commas, so that each item is decoded alone and gets its own line; `depth` counts the open ones.
     line, counted, offset, depth, broken = 1, 0, 0, 0, 0
     while gap := _SEPARATOR.match(text, offset):
         depth += gap[0].count("[") - gap[0].count("]")
@@ -77,8 +79,13 @@ def read_entries(path: Path, words: Vocabulary) -> list[Entry]:
     if len({line for line, _ in found}) < len(found):
         found = [(number, value) for number, (_, value) in enumerate(found, 1)]
     return [
-        (line, unwrap_record(flatten_record(v), words) if isinstance(v, dict) else Skipped("not a JSON object"))
-        for line, v in found
+        (
+            line,
+            unwrap_record(flatten_record(content), words)
+            if isinstance(content, dict)
+            else Skipped("not a JSON object"),
+        )
+        for line, content in found
     ]
 
 
@@ -96,6 +103,7 @@ def _find_listed_records(document: Any) -> list[Any]:
 def _read_query_result(rows: list[Any]) -> list[Any]:
     """Return the records of Loki's streams or of CloudWatch Logs Insights, oldest first; [] for other lists."""
     try:
+        # CloudWatch: each row is a list of {"field", "value"}. Loki: each has labels, and a list of [time, line].
         if isinstance(rows[0], list):
             records = [{cell["field"]: cell["value"] for cell in row if cell["field"] != "@ptr"} for row in rows]
             return _sort_oldest_first([records], "@timestamp") if "@timestamp" in records[0] else records
@@ -110,5 +118,7 @@ def _read_query_result(rows: list[Any]) -> list[Any]:
 
 def _sort_oldest_first(streams: list[list[Record]], time: str) -> list[Record]:
     """Merge streams by their field `time`. They list the newest first, also at equal times, unless a time rises."""
-    is_forward = any(a[time] < b[time] for stream in streams for a, b in pairwise(stream))
-    return sorted((r for stream in streams for r in (stream if is_forward else stream[::-1])), key=itemgetter(time))
+    is_forward = any(earlier[time] < later[time] for stream in streams for earlier, later in pairwise(stream))
+    return sorted(
+        (record for stream in streams for record in (stream if is_forward else stream[::-1])), key=itemgetter(time)
+    )

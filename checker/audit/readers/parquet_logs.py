@@ -104,6 +104,7 @@ def read_row_groups(
     with _open_parquet(path) as source:
         row = 1 + sum(source.metadata.row_group(group).num_rows for group in range(groups.start if groups else 0))
         stored = source.schema_arrow.names
+        # Read only the columns that the layout uses, directly or through a nested field "outer.inner".
         inner = [name for name in layout.names if name not in stored and name.partition(".")[0] in stored]
         names = [name for name in stored if name in layout.names or any(n.startswith(f"{name}.") for n in inner)]
         for batch in source.iter_batches(BATCH_ROWS, row_groups=groups, columns=names or stored[:1]):

@@ -1,6 +1,10 @@
 """Convert parsed records of any log format into the `EVENTS` table. Lines that are not events get rows too.
 
 A *record* is the dict of one line's fields. A *layout* maps each *meaning* (process, kind, message ...) to field names.
+
+Example: with the layout process = node, kind = op, message = id, the record `{"node": "a", "op": "send", "id": 7}`
+becomes a row with the process "a", the kind SEND and the message "7". `tables` describes the columns of `EVENTS`.
+`normalise_table` does the work on whole Arrow columns, for speed.
 """
 
 from __future__ import annotations
@@ -165,9 +169,12 @@ def normalise_table(
     execution = pc.fill_null(fields.read("execution"), default)
     text = pc.utf8_slice_codeunits(fields.read("text"), 0, MAX_TEXT_LENGTH)
 
+    # Correct the kinds that the verbs gave. A line such as "failed m1" is no delivery, but keeps its id, so that
+    # `handler_order` can mark the attempt before it.
     is_failure = _find_failure_lines(word, kind, layout.words) & has_id
     kind[is_failure] = OTHER
     kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER  # a clock stands for the id; an unknown verb needs one
+    # Without a process and a clock, a record is unrelated output unless its verb suggests an event.
     kind[~_valid_mask(process) & ~has_clock & ((kind == OTHER) | ~_valid_mask(word))] = IGNORED
     longest_name = pc.max_element_wise(*map(pc.utf8_length, (process, message, execution))).to_numpy()
     for is_wrong, why in (
@@ -179,6 +186,7 @@ def normalise_table(
             kind[is_broken] = BROKEN
             text, execution = pc.if_else(is_broken, why, text), pc.if_else(is_broken, default, execution)
 
+    # A bad value in an optional field does not break the event, but is reported.
     unusable = np.where(has_bad_destinations, UNUSABLE_BITS["destinations"], 0)
     if time.null_count:
         unusable[_valid_mask(fields.read("time")) & ~_valid_mask(time)] |= UNUSABLE_BITS["time"]
@@ -239,6 +247,7 @@ def _join_with_slash(first: pa.ChunkedArray, second: pa.ChunkedArray) -> pa.Chun
 
 
 def _read_keys(fields: _Columns, text: pa.ChunkedArray, topic: pa.ChunkedArray) -> pa.ChunkedArray | None:
+    """Return the key of each row; None if the layout has none. A partition number is prefixed with its topic."""
     if not fields.has("key"):
         return None
     name, keys = fields.layout.fields["key"][0], fields.read("key")
@@ -297,8 +306,11 @@ def _valid_mask(column: pa.ChunkedArray) -> Any:
 def _to_trimmed_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
     """Convert any column to strings without surrounding spaces. Empty strings become null."""
     if pa.types.is_nested(column.type):
-        values = [dict(v) if v and pa.types.is_map(column.type) else v for v in column.to_pylist()]
-        known = [{k: n for k, n in v.items() if n is not None} if isinstance(v, dict) else v for v in values]
+        values = [dict(value) if value and pa.types.is_map(column.type) else value for value in column.to_pylist()]
+        known = [
+            {name: part for name, part in value.items() if part is not None} if isinstance(value, dict) else value
+            for value in values
+        ]
         column = pa.chunked_array([_to_arrow_array(known, "text")])
     if column.null_count == len(column) or pa.types.is_integer(column.type):
         return column.cast(pa.string())
@@ -336,6 +348,7 @@ def _drop_unusable_lists(lists: pa.ChunkedArray) -> tuple[pa.ChunkedArray, Any]:
 
 
 def _to_kinds(column: pa.ChunkedArray, words: Vocabulary) -> Any:
+    """Return the kind that each verb means, as a NumPy array; UNCLEAR for an unknown or missing verb."""
     distinct = pc.unique(column)
     kinds = [None if word is None else words.kind(word) for word in distinct.to_pylist()]
     return np.array([UNCLEAR if k is None else k for k in kinds], np.int8)[pc.index_in(column, distinct).to_numpy()]

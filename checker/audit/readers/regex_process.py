@@ -79,6 +79,7 @@ def _print_matches(text: str, expression: str, delimiter: str | None) -> None:
             line += text.count("\n", counted, offset)
             counted = offset
             sys.stdout.write(json.dumps([name, line, found]) + "\n")
+            # If this process is killed, its output so far tells the user how far it got.
             if time.monotonic() - flushed_at > FLUSH_SECONDS:
                 sys.stdout.flush()
                 flushed_at = time.monotonic()
@@ -90,7 +91,8 @@ def _scan(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterator
         if match.end() > match.start():
             yield from _whole_lines(text, begin, match.start())
             groups = {key: value for key, value in match.groupdict().items() if value is not None}
-            yield min(max(match.start("host" if "host" in groups else 0), match.start()), match.end()), groups
+            offset = match.start("host" if "host" in groups else 0)
+            yield min(max(offset, match.start()), match.end()), groups  # a group in a lookaround lies outside
             begin = match.end()
     yield from _whole_lines(text, begin, end)
 

@@ -1,4 +1,10 @@
-"""Parse the trace formats into one span model: OTLP JSON, the Python SDK's console output, Jaeger and Zipkin v2."""
+"""Parse the trace formats into one span model: OTLP JSON, the Python SDK's console output, Jaeger and Zipkin v2.
+
+A *span* is a timed operation in a distributed trace. It has a parent, and may have *links* to other spans, such as the
+send of a message that it consumes. Its *resource* describes the process that recorded it. OTLP is OpenTelemetry's own
+format. `parse_spans` tells the formats apart by their characteristic keys. Times are taken modulo a power of two, so
+that a nonsensical one stays a bounded, non-negative integer.
+"""
 
 from __future__ import annotations
 
@@ -105,19 +111,25 @@ def _parse_otlp(resources: Any) -> Iterator[Span]:
         shared = _parse_attributes(resource.get("resource") or {})
         for scope in _get(resource, "scopeSpans") or _get(resource, "instrumentationLibrarySpans") or ():
             for span in scope.get("spans") or ():
+                # For a required field, the second look-up raises the KeyError that names it.
                 start = int(_get(span, "startTimeUnixNano") or span["startTimeUnixNano"]) % 2**63
                 links = [
                     (_trace_id(_get(link, "traceId")), _normalise_id(_get(link, "spanId")), _parse_attributes(link))
                     for link in span.get("links") or ()
                 ]
                 yield Span(
-                    _trace_id(_get(span, "traceId")), _normalise_id(_get(span, "spanId") or span["spanId"]),
-                    _normalise_id(_get(span, "parentSpanId")), _parse_kind(span.get("kind")), str(span.get("name", "")),
-                    start, max(start, int(_get(span, "endTimeUnixNano") or 0) % 2**63),
-                    _merge(_parse_attributes(span), shared), links,
-                    str((span.get("status") or {}).get("code")).upper().endswith(("2", "ERROR")),
-                    int(_get(span, "droppedLinksCount") or 0),
-                )  # fmt: skip
+                    trace=_trace_id(_get(span, "traceId")),
+                    id=_normalise_id(_get(span, "spanId") or span["spanId"]),
+                    parent=_normalise_id(_get(span, "parentSpanId")),
+                    kind=_parse_kind(span.get("kind")),
+                    name=str(span.get("name", "")),
+                    start=start,
+                    end=max(start, int(_get(span, "endTimeUnixNano") or 0) % 2**63),
+                    attributes=_merge(_parse_attributes(span), shared),
+                    links=links,
+                    failed=str((span.get("status") or {}).get("code")).upper().endswith(("2", "ERROR")),
+                    dropped_links=int(_get(span, "droppedLinksCount") or 0),
+                )
 
 
 def parse_log_records(request: Any) -> Iterator[Record]:
@@ -138,6 +150,7 @@ def _merge(own: Record, resource: Record) -> Mapping[str, Any]:
 
 
 def _parse_attributes(holder: Any) -> Record:
+    """Convert OTLP's attributes, such as `[{"key": "a", "value": {"intValue": 1}}]`, to a dict."""
     return {a["key"]: next(iter((a.get("value") or {}).values()), None) for a in holder.get("attributes") or ()}
 
 
@@ -150,12 +163,16 @@ def _parse_console_span(span: Any) -> Span:
 
     start = nanoseconds(span["start_time"])
     return Span(
-        *ids(span), _normalise_id(span.get("parent_id")), _parse_kind(span["kind"]), str(span["name"]), start,
-        max(start, nanoseconds(span.get("end_time") or span["start_time"])),
-        _merge(dict(span.get("attributes") or {}), dict(span["resource"]["attributes"])),
-        [(*ids(link), dict(link.get("attributes") or {})) for link in span.get("links") or ()],
-        (span.get("status") or {}).get("status_code") == "ERROR",
-    )  # fmt: skip
+        *ids(span),
+        parent=_normalise_id(span.get("parent_id")),
+        kind=_parse_kind(span["kind"]),
+        name=str(span["name"]),
+        start=start,
+        end=max(start, nanoseconds(span.get("end_time") or span["start_time"])),
+        attributes=_merge(dict(span.get("attributes") or {}), dict(span["resource"]["attributes"])),
+        links=[(*ids(link), dict(link.get("attributes") or {})) for link in span.get("links") or ()],
+        failed=(span.get("status") or {}).get("status_code") == "ERROR",
+    )
 
 
 def _parse_jaeger_span(span: Any, process: Any) -> Span:
@@ -170,12 +187,18 @@ def _parse_jaeger_span(span: Any, process: Any) -> Span:
             links.append((other, id, Record()))
     start = int(span["startTime"]) * 1000 % 2**63
     return Span(
-        trace, _normalise_id(span["spanID"]), parent, _parse_kind(own.get("span.kind")),
-        str(span.get("operationName", "")), start, start + int(span.get("duration") or 0) * 1000 % 2**62,
-        _merge(own, resource | {"service.name": process["serviceName"]}), links,
-        str(own.get("error")).lower() == "true" or own.get("otel.status_code") == "ERROR",
-        int(own.get("otel.dropped_links_count") or 0),
-    )  # fmt: skip
+        trace=trace,
+        id=_normalise_id(span["spanID"]),
+        parent=parent,
+        kind=_parse_kind(own.get("span.kind")),
+        name=str(span.get("operationName", "")),
+        start=start,
+        end=start + int(span.get("duration") or 0) * 1000 % 2**62,
+        attributes=_merge(own, resource | {"service.name": process["serviceName"]}),
+        links=links,
+        failed=str(own.get("error")).lower() == "true" or own.get("otel.status_code") == "ERROR",
+        dropped_links=int(own.get("otel.dropped_links_count") or 0),
+    )
 
 
 def _parse_zipkin_span(span: Any) -> Span:
@@ -184,9 +207,16 @@ def _parse_zipkin_span(span: Any) -> Span:
     resource = {"service.name": endpoint.get("serviceName"), "ip": endpoint.get("ipv4") or endpoint.get("ipv6")}
     start = int(span.get("timestamp") or 0) * 1000 % 2**63
     return Span(
-        _trace_id(span["traceId"]), _normalise_id(span["id"]), _normalise_id(span.get("parentId")),
-        _parse_kind(span.get("kind")), str(span.get("name", "")), start,
-        start + int(span.get("duration") or 0) * 1000 % 2**62, tags | resource, [],
-        tags.get("error", "false") != "false" or tags.get("otel.status_code") == "ERROR",
-        int(tags.get("otel.dropped_links_count") or 0), is_zipkin=True,
-    )  # fmt: skip
+        trace=_trace_id(span["traceId"]),
+        id=_normalise_id(span["id"]),
+        parent=_normalise_id(span.get("parentId")),
+        kind=_parse_kind(span.get("kind")),
+        name=str(span.get("name", "")),
+        start=start,
+        end=start + int(span.get("duration") or 0) * 1000 % 2**62,
+        attributes=tags | resource,
+        links=[],
+        failed=tags.get("error", "false") != "false" or tags.get("otel.status_code") == "ERROR",
+        dropped_links=int(tags.get("otel.dropped_links_count") or 0),
+        is_zipkin=True,
+    )

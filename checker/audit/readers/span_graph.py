@@ -1,4 +1,10 @@
-"""The structure of a set of spans: the process of each span, its parent, and what it does with messages."""
+"""The structure of a set of spans: the process of each span, its parent, and what it does with messages.
+
+A *span* is a timed operation in a distributed trace (see `span_formats`). Its parent is the span that caused it, in the
+same process or in another. Spans name only a service, so its replicas are told apart by further attributes: if the
+spans of "shop" have two pod names but one host name, they come from two processes, named after the pods. A *meaning* is
+one of the audit's standard fields, and *holders* are attribute maps to search in order.
+"""
 
 from __future__ import annotations
 

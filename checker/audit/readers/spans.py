@@ -1,4 +1,4 @@
-"""Read files of spans, and turn the spans into events.
+"""Read files of spans (the timed operations of a distributed trace), and turn them into rows of `tables.EVENTS`.
 
 A send span sends at its start. A process span is a handler that runs from its start to its end, and a receive span
 delivers at its end unless the message also has a handler. A span whose parent is in another process is a *call*: it
@@ -211,6 +211,8 @@ class SpanEvents:
             columns = self._describe_delivery(attempt) | {"batch": batches[span]}
             if graph.operation[span] == "process":
                 self._add_handler(attempt, zipkin_handlers.get(span), columns)
+            # The rest are receive spans. One is the delivery if its process has no handlers for the topic. Otherwise it
+            # is only an arrival, or shows that the message was fetched and never handled.
             elif (process, message.topic) not in handled_topics:
                 self._add_row(span, self._time_receipt(attempt, first_sends), DELIVER, _rank(attempt), **columns)
             elif (process.service, message) not in handled_by_service:
@@ -241,6 +243,7 @@ class SpanEvents:
         }
 
     def _add_handler(self, attempt: Attempt, zipkin_handler: Span | None, columns: Record) -> None:
+        """Add the delivery of a process span, with its end and whether it failed."""
         span = attempt.span
         run = zipkin_handler or span
         # Zipkin's own consumer span only takes the message, so without a child it does not show when handling ends.
