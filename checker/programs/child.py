@@ -1,4 +1,8 @@
-"""Runs one instance of an external program as a subprocess, with non-blocking pipes and a timeout for replies."""
+"""Runs one instance of an external program as a subprocess, with non-blocking pipes and a timeout for replies.
+
+A *remark* is a line of output that is no reply: the code that precede injects into the program writes it, for example
+to say that the next reply has read the clock (`control`).
+"""
 
 from __future__ import annotations
 
@@ -78,6 +82,7 @@ class ChildProcess:
         self.lines: list[bytes] = []
         self._unwritten = bytearray()
         self._partial = self._stderr_tail = b""
+        """The unfinished last line of the output, and the end of standard error."""
         self._silent_since: float | None = None
         self._renewals = MAX_STARTUP_RENEWALS
 

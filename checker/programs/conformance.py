@@ -1,7 +1,11 @@
 """Tests that a program gives the expected replies on all input sequences of an acyclic automaton.
 
-A program cannot be reset to an earlier state, so each longest sequence is sent whole, from `init` on. The sequences
-are streamed in chunks to one instance for each worker, and nothing is kept of them.
+The automaton describes one process. Each path from its start is a sequence of inputs, and each edge has the reply that
+is expected. Paths may join, so a small automaton can stand for very many sequences.
+
+A program cannot be reset to an earlier state, so each *longest* sequence, one that cannot be extended, is sent whole,
+from `init` on. That tests its prefixes too: for the paths a, ab and ac, the program gets "init a b init a c". The
+sequences are streamed in chunks to one instance for each worker, and nothing is kept of them.
 """
 
 from __future__ import annotations
@@ -49,16 +53,22 @@ Chunk = tuple[bytes, list[Node]]
 
 
 def list_chunks(root: Node, automaton: Continuations, has_stamps: bool) -> Iterator[Chunk]:
-    """Yield the longest input sequences of the process that starts in `root`."""
+    """Yield the longest input sequences of the process that starts in `root`.
+
+    It descends until a state has at most `CHUNK_SEQUENCES` longest sequences, and yields those as one chunk. With
+    `has_stamps`, each input gets the virtual time that it has on this path.
+    """
     endings: dict[tuple[int, int], list[tuple[bytes, tuple[Node, ...]]]] = {}
 
     def follow(state: Continuations, now: int) -> Iterator[tuple[bytes, Node, Continuations, int]]:
+        """Yield for each next input: its line, its node, the state after it, and the time then."""
         for node, rest in state.inputs:
             assert node.parent is not None
             then = now + time_of_input(node.me, node.parent, node.event) - node.parent.time
             yield (add_stamp(remove_stamp(node.line)[0], then) if has_stamps else node.line) + b"\n", node, rest, then
 
     def list_endings(state: Continuations, now: int) -> list[tuple[bytes, tuple[Node, ...]]]:
+        """Return the lines and the nodes of each longest sequence from `state`. Paths join, so this is cached."""
         if (id(state), now) not in endings:
             endings[id(state), now] = [
                 (line + lines, (node, *nodes))
@@ -71,12 +81,15 @@ def list_chunks(root: Node, automaton: Continuations, has_stamps: bool) -> Itera
         (root.line + b"\n", (root,), automaton, root.time)
     ]
     while stack:
-        start, path, state, now = stack.pop()
+        prefix_lines, path, state, now = stack.pop()
         if state.longest > CHUNK_SEQUENCES:
-            stack += [(start + line, (*path, node), rest, then) for line, node, rest, then in follow(state, now)]
+            stack += [(prefix_lines + line, (*path, node), rest, then) for line, node, rest, then in follow(state, now)]
         else:
-            own = list_endings(state, now)
-            yield b"".join([start + lines for lines, _ in own]), [*chain.from_iterable(path + n for _, n in own)]
+            state_endings = list_endings(state, now)
+            yield (
+                b"".join([prefix_lines + lines for lines, _ in state_endings]),
+                [*chain.from_iterable(path + ending for _, ending in state_endings)],
+            )
 
 
 def find_difference(
@@ -111,6 +124,7 @@ def find_difference(
                     if not child.read():
                         child.require_alive()
                 except ProtocolViolation:
+                    # It has ended or hangs. Empty lines stand for its missing replies, and show as a difference.
                     child.lines += [b""] * len(pending[child][0])
                 if difference := _compare_replies(child.lines, pending[child]):
                     return difference
@@ -124,9 +138,10 @@ def _compare_replies(lines: list[bytes], queue: deque[list[Node]]) -> list[Node]
         if lines[: len(nodes)] != [*map(attrgetter("reply.line"), nodes)]:
             for index, (node, line) in enumerate(zip(nodes, lines, strict=False)):
                 if line != node.reply.line and not _has_same_effect(line, node.reply.line):
-                    return nodes[max(i for i in range(index + 1) if nodes[i].parent is None) : index + 1]
+                    root_index = max(i for i in range(index + 1) if nodes[i].parent is None)
+                    return nodes[root_index : index + 1]
         del lines[: len(nodes)]
-        if lines and not queue:
+        if lines and not queue:  # more replies than inputs
             return nodes[:1]
     return None
 

@@ -44,8 +44,10 @@ class NondeterministicReply(ProtocolViolation):
 
 def format_reply_pair(first: bytes, then: bytes) -> str:
     """Format two replies for an error message; long ones start shortly before their first difference."""
-    common = next((i for i, (a, b) in enumerate(zip(first, then, strict=False)) if a != b), 0)
-    one, other = (excerpt(b"..." + line[common - 30 :] if common > 60 else line, 90) for line in (first, then))
+    first_difference = next((i for i, (a, b) in enumerate(zip(first, then, strict=False)) if a != b), 0)
+    one, other = (
+        excerpt(b"..." + line[first_difference - 30 :] if first_difference > 60 else line, 90) for line in (first, then)
+    )
     return f"first {one}, then {other}"
 
 
@@ -94,6 +96,8 @@ def diagnose_failure(
     if not isinstance(violation, NondeterministicReply | MalformedReply) and not exited_after_others:
         return build_program_error(command, violation, request)
     answers = []
+    # The request runs twice, to see whether its reply varies. The one before it runs too: an extra line that it
+    # printed would have been taken for this reply.
     for attempt in (request, *earlier[-1:], request):
         child = start()
         try:

@@ -1,6 +1,10 @@
 """Adapts an external program to the `Model` interface, so that every search can explore it.
 
 A state (`Node`) is the sequence of inputs that a process has been given. A *signal* is a control message.
+
+Each method of the model writes one input to the program, and turns the reply into a step (`ReplyCache`). The program
+runs on a virtual clock, which hardly moves between inputs. To reach code that depends on a timeout, a step that reads
+the clock gets alternatives in which the clock first *jumps* ahead, by a year or less (`Program._take`).
 """
 
 from __future__ import annotations
@@ -107,8 +111,10 @@ class Program(ExternalProgram):
     def internal(self, state: Node) -> tuple[Step, ...]:
         """Send the input `timer` if the timer may fire, and return the program's step."""
         steps = self._take(state, None) if self.may_fire(state) else ()
+        # A Maelstrom node without messages can only send empty gossip, which multiplies the runs. So it may not
+        # use its last allowed firing to transmit.
         if steps and state.fired + 1 == self.timers and _is_waiting_maelstrom_node(state):
-            return tuple(step for step in steps if not step.packets)  # empty gossip multiplies runs: it counts twice
+            return tuple(step for step in steps if not step.packets)
         return steps
 
     def ask_ahead(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
@@ -155,8 +161,10 @@ class Program(ExternalProgram):
     def _has_new_effect(self, step: Step, known: Sequence[Step]) -> bool:
         """Return whether a step differs from the known ones in more than packet bodies, which may hold times."""
         replies = (node_of(each).reply for each in (step, *known))
-        new, *old = ((one.delivered, [packet.to for packet in one.packets], one.error) for one in replies)
-        return new not in old
+        effect, *known_effects = (
+            (reply.delivered, [packet.to for packet in reply.packets], reply.error) for reply in replies
+        )
+        return effect not in known_effects
 
     def _may_jump(self, step: Step) -> bool:
         node = node_of(step)

@@ -3,6 +3,11 @@
 These states form a tree of nodes. The root follows `init`, and each input leads to a child. `build_step` converts the
 reply at a node into a model `Step`, resolving the ids of the messages that it transmits and delivers. The id 2.1 is the
 first message of process 2. A *signal* is a packet without a message of the application.
+
+A program names a message only by its id, but a `Step` needs the whole `Message`, with its destinations. These are known
+for a message that the process has sent or received. A program may also deliver one that was *piggybacked*: carried
+inside the body of another packet, which precede cannot read. So each node keeps the `multicasts` that it may have heard
+of, and its packets pass them on (`Body`). Any other piggybacked message is taken for a broadcast.
 """
 
 from __future__ import annotations
@@ -80,6 +85,7 @@ class Node(ProgramState):
     def __init__(self, me: int, processes: int, parent: Node | None, event: Input, line: bytes, reply: Reply) -> None:
         self.me, self.processes, self.parent = me, processes, parent
         self.event, self.line, self.reply = event, line, reply
+        # A timer stays set until it fires, unless the reply says otherwise.
         self.timer: bool = parent is not None and event is not None and parent.timer
         if reply.timer is not None:
             self.timer = reply.timer
@@ -287,8 +293,10 @@ def _count_timer_firings(node: Node) -> int:
     """Return the value of `fired` for a new node: a send or a first delivery resets it, and a timer input adds one."""
     before, reply = node.parent, node.reply
     assert before is not None
-    is_new = (all(id not in earlier.reply.delivered for earlier in before.ancestors()) for id in reply.delivered)
-    if isinstance(node.event, Message) or any(is_new):
+    are_first_deliveries = (
+        all(id not in earlier.reply.delivered for earlier in before.ancestors()) for id in reply.delivered
+    )
+    if isinstance(node.event, Message) or any(are_first_deliveries):
         return 0
     is_idle = isinstance(node, MergingNode) and reply.state == before.reply.state and not reply.packets
     # An idle timer adds no states, so it needs no bound.
@@ -296,6 +304,7 @@ def _count_timer_firings(node: Node) -> int:
 
 
 def _build_packet(node: Node, packet: OutgoingPacket, batches: str) -> Packet | Signal:
+    """Convert a packet of a reply. One that names no message carries the one just sent, or else is a signal."""
     if not 1 <= packet.to <= node.processes:
         raise ProtocolViolation(f"sent a packet to process {packet.to}", f"the processes are 1 to {node.processes}")
     carried = node.multicasts

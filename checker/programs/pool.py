@@ -115,6 +115,7 @@ class Pool:
         try:
             while instance.pending:
                 request, expected = instance.pending[0]
+                # The lines from `index` to `end` repeat known replies; the line at `end` answers the request.
                 end = index + len(expected)
                 if lines[index:end] != expected and request.before:
                     for node, line in zip(request.before.path(), lines[index:end], strict=False):

@@ -1,6 +1,11 @@
 """Caches the replies of an external program, so that each input is sent to each of its states only once.
 
-A state (`Node`) is a sequence of inputs. With --merge-states, nodes that report the same "state" count as one.
+precede cannot look into a program, so a state (`Node`) is the sequence of inputs that a process has had. `step(node,
+input)` asks the program through the `Pool`, stores the reply in a child node, and returns it as a step of a model.
+`prefetch` asks for many steps at once. With --merge-states, nodes that report the same "state" count as one.
+
+The cache is right only if the program is deterministic, which `recheck_determinism` tests at the end. To make it so,
+each input has a *stamp*: a virtual time, and for `init` a seed. A `Jump` is an input before which that time leaps.
 """
 
 from __future__ import annotations
@@ -80,10 +85,14 @@ class ReplyCache:
         self._node_class = MergingNode if merge_states else Node
         self._roots: dict[tuple[int, int], Node] = {}
         self._replies: dict[bytes, Reply] = {}
+        """The parsed replies, by their line."""
         self._lines: dict[Input, bytes] = {None: TIMER_LINE}
+        """The line of each input, without a stamp."""
         self._representatives: dict[Node, Node] = {}
+        """With --merge-states: for each node, the latest node that is equal to it."""
         self._first_replies_time = 0.0
         self._is_always_fresh = False
+        """Whether each request starts the program anew, as for a Maelstrom node."""
 
     @property
     def command(self) -> str:
@@ -184,16 +193,21 @@ class ReplyCache:
         If states are merged, one other node with the same `state` gets each input too, and must give the same reply.
         """
         twins = self._representatives
-        pairs = [(n, twins[n], e) for n, e in wanted if twins.get(n, n) is not n] if twins else []
-        nodes = {(id(node), event): node for node, event in (*wanted, *(pair[1:] for pair in pairs))}
-        requests = [self._make_request(node, key[1]) for key, node in nodes.items() if key not in self.steps]
+        comparisons = [(n, twins[n], e) for n, e in wanted if twins.get(n, n) is not n] if twins else []
+        twin_inputs = [(twin, event) for _, twin, event in comparisons]
+        nodes = {(id(node), event): node for node, event in (*wanted, *twin_inputs)}  # keyed like `steps`
+        requests = [
+            self._make_request(node, event)
+            for (address, event), node in nodes.items()
+            if (address, event) not in self.steps
+        ]
         if requests and _is_livelocked(requests[-1].before):
             advice = "do its packets cause each other without end? With --merge-states such a circle closes"
             violation = ProtocolViolation("still transmits, and delivers nothing new,", advice)
             raise build_program_error(self.command, violation, requests[-1])
         self.pool.run_requests(requests, self._handle_reply, interrupted)
         if not interrupted():
-            for node, twin, event in pairs:
+            for node, twin, event in comparisons:
                 self._require_same_reply(node, twin, event)
 
     def recheck_determinism(self, important: Iterable[Node] = ()) -> None:
@@ -201,17 +215,18 @@ class ReplyCache:
         steps = [] if self._is_always_fresh else list(self.steps.values())  # then each request was such a test
         sample = [*steps[:RECHECK_SAMPLE_SIZE], *steps[RECHECK_SAMPLE_SIZE :: 1 + len(steps) // RECHECK_SAMPLE_SIZE]]
         nodes = [*important, *(node_of(step) for step in reversed(sample))]
-        first = {(id(node.parent), node.line): node.reply.line for node in nodes}
+        first_replies = {(id(node.parent), node.line): node.reply.line for node in nodes}
         self.close()
         time.sleep(max(0.0, self._first_replies_time + RECHECK_DELAY_SECONDS - time.monotonic()))
         requests = [Request.leading_to(node) for node in nodes]
-        self.pool.run_requests(requests, lambda r, line: require_same_reply(first[id(r.before), r.line], line))
+        self.pool.run_requests(requests, lambda r, line: require_same_reply(first_replies[id(r.before), r.line], line))
 
     def require_known_messages(self) -> None:
         """Raise ProgramError for the first delivery of a message that no packet can have brought.
 
         The search notices such a delivery, but does not know the inputs that led to it.
         """
+        # A packet may carry all that its sender knew. Steps are cached in causal order, so one pass is enough.
         ids_in_packet: dict[Input, set[MessageId]] = {}
         known: dict[int, set[MessageId]] = {}
         for step in self.steps.values():

@@ -73,7 +73,7 @@ def _assign_lanes(chart: Chart, limit: int) -> tuple[dict[int, tuple[Side, int]]
     for _, assigned, i, side, start, end in sorted(requests, key=lambda request: not request[0]):
         if start == end and chart.rows[start].number == OMITTED:
             continue
-        rows = (2 << (len(chart.rows) if end is None else end)) - (1 << start)
+        rows = (2 << (len(chart.rows) if end is None else end)) - (1 << start)  # the bits `start` to `end`
         lanes = occupied.setdefault(side, [0] * limit)
         lane = next((lane for lane, taken in enumerate(lanes) if not taken & rows), None)
         if lane is not None:

@@ -98,7 +98,10 @@ class Bar:
 
 @dataclass(frozen=True)
 class Layout:
-    """The geometry of one diagram, in pixels. `rows` holds the y of each process's line, process 1 first."""
+    """The geometry of one diagram, in pixels. `rows` holds the y of each process's line, process 1 first.
+
+    `column` is the width of one step, and `left` the x at which the lines begin. `steps` and `slots` count the columns.
+    """
 
     column: float
     left: float
@@ -164,8 +167,9 @@ class Layout:
         if x > x2:
             bar = next(bar for bar in self.bars if bar.number == arrow.number)
             return x, self.bar_edges(bar)[2] + LANE_HEIGHT / 2 - 1.5
-        t = (x - x1) / (x2 - x1) if x2 > x1 else 1.0
-        return x, y1 - 4 * t * (1 - t) * SELF_ARROW_HEIGHT if y1 == y2 else y1 + t * (y2 - y1)
+        fraction = (x - x1) / (x2 - x1) if x2 > x1 else 1.0
+        # An arrow to the sender itself is a parabola above its line; any other is straight.
+        return x, y1 - 4 * fraction * (1 - fraction) * SELF_ARROW_HEIGHT if y1 == y2 else y1 + fraction * (y2 - y1)
 
     def arrow_of(self, number: int) -> Arrow:
         """Return the arrow of the packet with this number."""
@@ -231,9 +235,17 @@ def find_arrows(trace: Trace) -> list[Arrow]:
 def find_bars(trace: Trace) -> list[Bar]:
     """Return a bar for each waiting packet and each held message; lanes are assigned later."""
     waits = [
-        Bar(t.packet.message, t.packet.to, t.waits_after + 0.5, t.ended, False, t.packet.number, t.is_lost)
-        for t in packet_lifetimes(trace)
-        if t.waits_after is not None
+        Bar(
+            life.packet.message,
+            life.packet.to,
+            life.waits_after + 0.5,
+            life.ended,
+            is_held=False,
+            number=life.packet.number,
+            is_lost=life.is_lost,
+        )
+        for life in packet_lifetimes(trace)
+        if life.waits_after is not None
     ]
     waits += [Bar(hold.message, hold.process, hold.since, hold.until, True) for hold in hold_intervals(trace)]
     return waits + [Bar(hold.message, hold.process, hold.since, hold.until, False) for hold in sender_waits(trace)]
@@ -268,6 +280,7 @@ def _assign_lanes(bars: list[Bar]) -> list[Bar]:
     free_from: dict[int, list[float]] = {}
     placed = []
     for bar in sorted(bars, key=lambda bar: (bar.process, bar.since, bar.number, bar.message or ())):
+        # For each lane of this process, the step at which its last bar ends. Take the first free one, or add one.
         free = free_from.setdefault(bar.process, [])
         lane = next((i for i, since in enumerate(free) if since < bar.since), len(free))
         free[lane : lane + 1] = [float("inf") if bar.until is None else bar.until]
@@ -399,7 +412,9 @@ def place_labels(trace: Trace, layout: Layout) -> PlacedLabels:
 def _mark_candidates(mark: StepMark, trace: Trace, layout: Layout) -> list[Label]:
     at = (mark.step, mark.process)
     distance = RING_RADIUS + 2 if at == violation_position(trace) else 7
-    spots = _positions_around(mark.text, layout.x(at[0]), layout.y(at[1]), distance, to_the_left=mark.shape == "send")
+    spots = _positions_around(
+        mark.text, layout.x(mark.step), layout.y(mark.process), distance, to_the_left=mark.shape == "send"
+    )
     return spots[:1] if mark.caption else spots
 
 
@@ -415,23 +430,27 @@ def _positions_around(text: str, x: float, y: float, distance: float, to_the_lef
 def _least_obstructed(candidates: list[Label], arrows: list[Segment], bars: list[Box]) -> Label:
     def cost(label: Label) -> int:
         crossed_bars = sum(_boxes_overlap(label.box, bar) for bar in bars)
+        # A bar hides far more of a name than a thin arrow does.
         return 5 * crossed_bars + sum(_crosses_box(arrow, label.box) for arrow in arrows)
 
     return min(candidates, key=cost)
 
 
 def _boxes_overlap(a: Box, b: Box) -> bool:
-    return a[0] < b[2] and b[0] < a[2] and a[1] < b[3] and b[1] < a[3]
+    a_left, a_top, a_right, a_bottom = a
+    b_left, b_top, b_right, b_bottom = b
+    return a_left < b_right and b_left < a_right and a_top < b_bottom and b_top < a_bottom
 
 
 def _crosses_box(segment: Segment, box: Box) -> bool:
     """Return whether a segment meets a box: clip it to the box's x range, then compare the y ranges."""
     x1, y1, x2, y2 = segment if segment[0] <= segment[2] else (*segment[2:], *segment[:2])
-    left, right = max(x1, box[0]), min(x2, box[2])
+    box_left, box_top, box_right, box_bottom = box
+    left, right = max(x1, box_left), min(x2, box_right)
     if left > right:
         return False
     if x1 == x2:
-        return min(y1, y2) <= box[3] and max(y1, y2) >= box[1]
+        return min(y1, y2) <= box_bottom and max(y1, y2) >= box_top
     slope = (y2 - y1) / (x2 - x1)
     heights = (y1 + (left - x1) * slope, y1 + (right - x1) * slope)
-    return min(heights) <= box[3] and max(heights) >= box[1]
+    return min(heights) <= box_bottom and max(heights) >= box_top

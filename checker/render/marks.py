@@ -219,7 +219,9 @@ def _violation_entries(trace: Trace) -> list[tuple[list[str], str]]:
 
 
 def _sample_bar(is_held: bool) -> list[str]:
-    return wait_bar(2, 38, -7, -7, Bar(None, 0, 0, None, is_held), ORDINARY, "")[-2:-1]
+    """Draw the hatched body of a bar for the legend, without its tie to a process and its label."""
+    *_ties, body, _label = wait_bar(2, 38, -7, -7, Bar(None, 0, 0, None, is_held), ORDINARY, "")
+    return [body]
 
 
 def _sample_arrow(role: Role, dashes: str = "", hollow: bool = False) -> list[str]:

@@ -53,13 +53,13 @@ MAX_HEADING_LENGTH = 500
 
 def _draw_background(trace: Trace, layout: Layout) -> list[str]:
     """Draw the process lines, a numbered grid line for each step, a lasso's loop, and the end of the run."""
-    first, last, end = TOP_Y, layout.below - 16, layout.end
-    parts = [text(end + 4, first - 7, "end", font_size=10.5, fill=MUTED_COLOUR)]
-    parts.append(element("rect", x=end, y=first, width=layout.right - end, height=last - first, fill="#f5f7fa"))
-    parts += _draw_loop(trace, layout, first, last)
+    top, bottom, end = TOP_Y, layout.below - 16, layout.end
+    parts = [text(end + 4, top - 7, "end", font_size=10.5, fill=MUTED_COLOUR)]
+    parts.append(element("rect", x=end, y=top, width=layout.right - end, height=bottom - top, fill="#f5f7fa"))
+    parts += _draw_loop(trace, layout, top, bottom)
     for i in range(len(trace.steps)):
-        parts.append(line(layout.x(i), first, layout.x(i), last, stroke="#eef1f4"))
-        parts.append(text(layout.x(i), first - 7, str(i + 1), font_size=10.5, fill=MUTED_COLOUR, text_anchor="middle"))
+        parts.append(line(layout.x(i), top, layout.x(i), bottom, stroke="#eef1f4"))
+        parts.append(text(layout.x(i), top - 7, str(i + 1), font_size=10.5, fill=MUTED_COLOUR, text_anchor="middle"))
     for p, y in enumerate(layout.rows, 1):
         for x1, x2, is_down in _process_line_segments(trace, layout, p):
             dashes: Attributes = {"stroke_dasharray": "1 7"} if is_down else {}
@@ -73,7 +73,7 @@ def _draw_background(trace: Trace, layout: Layout) -> list[str]:
         if step.kind == "joint":
             ends = (layout.y(step.processes[0]), layout.y(step.processes[-1]))
             parts += [line(layout.x(i) + d, ends[0], layout.x(i) + d, ends[1], stroke=MUTED_COLOUR) for d in (-2, 2)]
-    parts.append(text(MARGIN, first - 7, "step", font_size=10.5, fill=MUTED_COLOUR))
+    parts.append(text(MARGIN, top - 7, "step", font_size=10.5, fill=MUTED_COLOUR))
     return parts
 
 
@@ -87,7 +87,7 @@ def _process_line_segments(trace: Trace, layout: Layout, process: int) -> list[t
     return [*parts, (since, layout.end, is_down)]
 
 
-def _draw_loop(trace: Trace, layout: Layout, first: float, last: float) -> list[str]:
+def _draw_loop(trace: Trace, layout: Layout, top: float, bottom: float) -> list[str]:
     """Shade the steps that repeat for ever, and draw an arrow from the end back to the first of them."""
     if trace.loop is None:
         return []
@@ -95,11 +95,11 @@ def _draw_loop(trace: Trace, layout: Layout, first: float, last: float) -> list[
     style: Attributes = {"stroke": TEXT_COLOUR, "stroke_width": 1.6}
     caption = f"{describe_loop(trace).lower()} for ever"
     return [
-        element("rect", x=x1, y=first, width=x2 - x1, height=last - first, fill="#fdf3d7"),
-        line(x2, last, x2, y, **style),
+        element("rect", x=x1, y=top, width=x2 - x1, height=bottom - top, fill="#fdf3d7"),
+        line(x2, bottom, x2, y, **style),
         line(x2, y, x1, y, **style),
-        line(x1, y, x1, last, **style),
-        arrow_head(x1, y, x1, last, ORDINARY, 0, hollow=False),
+        line(x1, y, x1, bottom, **style),
+        arrow_head(x1, y, x1, bottom, ORDINARY, 0, hollow=False),
         text(x2 - 6, y - 5, caption, font_size=12, font_weight="600", fill=TEXT_COLOUR, text_anchor="end", **halo(3.5)),
     ]
 
@@ -139,16 +139,18 @@ def draw_diagram(trace: Trace, heading: bool = True) -> str:
 def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
     """Return the heading's elements, wrapped to the width of the picture, and their height."""
     lines = heading_lines(trace)
-    violated = next((i for i, content in enumerate(lines) if trace.violation and content.startswith("violates ")), -1)
+    violation_line = next(
+        (i for i, content in enumerate(lines) if trace.violation and content.startswith("violates ")), -1
+    )
     elements: list[str] = []
     y = 14.0
     for i, content in enumerate(lines):
-        size = 17 if i == 0 else 14 if i == violated else 12.5
+        size = 17 if i == 0 else 14 if i == violation_line else 12.5
         content = textwrap.shorten(content, MAX_HEADING_LENGTH, placeholder=" ...")
         for part in textwrap.wrap(content, int((width - 2 * MARGIN) / average_char_width(size))) or [""]:
-            y += HEADING_LINE_HEIGHT + (3 if i in (0, violated) else 0)
-            fill = TEXT_COLOUR if i in (0, violated) else MUTED_COLOUR
-            weight = "600" if i in (0, violated) else "400"
+            y += HEADING_LINE_HEIGHT + (3 if i in (0, violation_line) else 0)
+            fill = TEXT_COLOUR if i in (0, violation_line) else MUTED_COLOUR
+            weight = "600" if i in (0, violation_line) else "400"
             elements.append(text(MARGIN, y, part, font_size=size, fill=fill, font_weight=weight))
     return elements, round(y + 14)
 
@@ -175,16 +177,21 @@ def _draw_arrow(trace: Trace, layout: Layout, arrow: Arrow, labels: PlacedLabels
     (x1, y1), (x2, y2) = layout.arrow_start(arrow), layout.arrow_end(arrow)
     style = _stroke_attributes(role, dashed=arrow.is_in_transit)
     hollow = arrow.is_in_transit or role is SIGNAL
-    if y1 == layout.y(arrow.to) and not arrow.copied_from:
-        turn = ((x1 + x2) / 2, y1 - 2 * SELF_ARROW_HEIGHT)
+    if y1 == layout.y(arrow.to) and not arrow.copied_from:  # to the sender itself: an arc above its line
+        control_point = ((x1 + x2) / 2, y1 - 2 * SELF_ARROW_HEIGHT)
         if arrow.lost is not None and not arrow.waits:
-            turn = ((x1 + x2) / 2, y1 - SELF_ARROW_HEIGHT)
-        shaft = element("path", d=f"M{x1:g} {y1:g} Q{turn[0]:g} {turn[1]:g} {x2:g} {y2:g}", fill="none", **style)
-        head = arrow_head(*turn, x2, y2, role, _tip_gap(arrow), hollow)
+            control_point = ((x1 + x2) / 2, y1 - SELF_ARROW_HEIGHT)
+        shaft = element(
+            "path", d=f"M{x1:g} {y1:g} Q{control_point[0]:g} {control_point[1]:g} {x2:g} {y2:g}", fill="none", **style
+        )
+        head = arrow_head(*control_point, x2, y2, role, _tip_gap(arrow), hollow)
     elif bend := layout.bend(arrow):
-        turn = ((x1 + x2) / 2, (y1 + y2) / 2 + 2 * bend)
-        shaft = element("path", d=f"M{x1:g} {y1:g} Q{turn[0]:g} {turn[1]:g} {x2:g} {y2:g}", fill="none", **style)
-        head = arrow_head(*turn, x2, y2, role, _tip_gap(arrow), hollow)
+        # A quadratic curve gets half of the way to its control point.
+        control_point = ((x1 + x2) / 2, (y1 + y2) / 2 + 2 * bend)
+        shaft = element(
+            "path", d=f"M{x1:g} {y1:g} Q{control_point[0]:g} {control_point[1]:g} {x2:g} {y2:g}", fill="none", **style
+        )
+        head = arrow_head(*control_point, x2, y2, role, _tip_gap(arrow), hollow)
     else:
         shaft = line(x1, y1, x2, y2, **style)
         head = arrow_head(x1, y1, x2, y2, role, _tip_gap(arrow), hollow)

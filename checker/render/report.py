@@ -197,7 +197,10 @@ def format_completed(completed: Result) -> str:
         other = ("is left open", "are left open") if p.verdict == "incomplete" and not p.empty else None
         wording = wordings.get(p.verdict) or other or ("has nothing to check", "have nothing to check")
         names.setdefault(wording, []).append(p.name)
-    verdicts = "; ".join(f"{join_with_and(group)} {wording[len(group) > 1]}" for wording, group in names.items())
+    verdicts = "; ".join(
+        f"{join_with_and(group)} {plural if len(group) > 1 else singular}"
+        for (singular, plural), group in names.items()
+    )
     return f"largest completed bound: {_describe_runs(completed)}; there {verdicts}"
 
 
@@ -287,12 +290,14 @@ def property_lines(properties: Sequence[PropertyResult], counterexample: str) ->
 def coverage_lines(result: Result) -> list[Text]:
     """Summarise in one line how much was explored, and list the labelled steps that no run executed."""
     counts = [(result.distinct_states, "distinct global state"), (result.transitions, "transition")]
+    # A search of single processes counts `pairs` in place of global states. One with neither has just taken steps.
     if result.distinct_states is None and result.pairs is None:
         counts = [(result.transitions, "step")]
     elif result.distinct_states is None:
         counts = [(result.local_states, "distinct process state"), (result.packets, "distinct packet")]
     covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
-    lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s{REDUCED_SUFFIX * result.reduced}")]
+    reduction = REDUCED_SUFFIX if result.reduced else ""
+    lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s{reduction}")]
     if unused := [count.label for count in result.labels or () if not count.fired]:
         so_far = "" if result.complete else " so far"
         lines.append(Text(f"steps of the model never executed{so_far}: {', '.join(unused)}"))
@@ -303,7 +308,8 @@ def count_lines(result: Result) -> list[Text]:
     """Format a table of the search statistics: states, transitions, time and memory."""
     past = "causal past" if result.pasts in (None, "full") else f"{result.pasts} causal past"
     orbit_count = ((result.orbits, "states kept, one for all that differ only by a renaming of processes"),)
-    meaning = " for which they stand" if result.orbits else REDUCED_SUFFIX * result.reduced
+    reduction = REDUCED_SUFFIX if result.reduced else ""
+    meaning = " for which they stand" if result.orbits else reduction
     states = (
         *(orbit_count if result.orbits is not None else ()),
         (result.distinct_states, f"distinct global states{meaning}"),

@@ -1,4 +1,14 @@
-"""Draws a chart as text: a column for each process, time downwards, and a description of each row in the margin."""
+"""Draws a chart as text: a column for each process, time downwards, and a description of each row in the margin.
+
+Each process has a vertical *lifeline*. An arrow runs from its sender across to a *lane*, a free column of characters
+beside its receiver, then down that lane, and through the *door*, the cell next to the receiver's lifeline:
+
+    1  ●──1.1──╮ ┃   send 1.1 to 2
+    2  ┃       ╰►●   receive 1.1 at 2
+
+The row numbers on the left are in the *gutter*, and the descriptions on the right in the *margin*. `lanes` computes the
+x of each lifeline and lane. Here `i` is always the index of an arrow or a wait in the chart, and `index` that of a row.
+"""
 
 from __future__ import annotations
 
@@ -54,6 +64,7 @@ def draw_text(
     chart = _sanitize(chart)
     longest = max((cell_len(text) for row in chart.rows for text in (row.text, row.note)), default=0)
     geometry = fit_geometry(chart, room - min(max(longest, MIN_MARGIN), MAX_MARGIN))
+    # With many columns, or an arrow that has no lane, the picture gets all room but the narrowest margin.
     if len(geometry.arrows) < len(chart.arrows) or len(chart.columns) > 4:
         geometry = fit_geometry(chart, room - MIN_MARGIN)
     lines = _Painter(chart, geometry, gutter, room - geometry.width).paint()
@@ -107,6 +118,7 @@ class _Painter:
         self.released = _group(arrow.released for arrow in chart.arrows)
         self.wait_starts = _group(wait.start for wait in chart.waits)
         self.wait_ends = _group(wait.end for wait in chart.waits)
+        """These six map a row to the arrows or waits to which that happens there; None stands for no row."""
 
     def paint(self) -> list[Text]:
         """Return all lines."""
@@ -210,30 +222,34 @@ class _Painter:
         return grid
 
     def _departure(self, copies: list[int]) -> list[Cell]:
+        """Return the line on which the arrows `copies` leave their sender together, each to its lane or door."""
         cells, first = self._blank(), self.chart.arrows[copies[0]]
         column = self.geometry.columns[first.source]
         origin = column if first.copy_of is None else self.geometry.arrows.get(first.copy_of, column)
         ends = {self._lane_or_door(i): i for i in copies}
+        # Highlighted arrows are drawn last, so that their colour stays on top.
         for x, i in sorted(ends.items(), key=lambda end: self.chart.arrows[end[1]].highlighted):
-            self._run(cells, origin, x, self.chart.arrows[i])
-        low, high = min(origin, *ends), max(origin, *ends)
+            self._draw_horizontal(cells, origin, x, self.chart.arrows[i])
+        leftmost, rightmost = min(origin, *ends), max(origin, *ends)
         for x, i in ends.items():
             arrow = self.chart.arrows[i]
             if i in self.geometry.arrows:
-                glyph = "╮" if x == high else "╭" if x == low else "┬"
+                glyph = "╮" if x == rightmost else "╭" if x == leftmost else "┬"
             elif arrow.sent == arrow.ended:
                 glyph = "×" if arrow.lost else "►" if x > origin else "◄"
             else:
                 glyph = "…"
             cells[x] = (glyph, _style(arrow))
             self._occupy_lane(i)
-        tees = "┠┨╂" if origin == column else "├┤┬"
-        cells[origin] = (tees[0 if low == origin else 1 if high == origin else 2], "")
+        # The junction is heavy on a lifeline, and light where a duplicate branches off a lane.
+        to_right, to_left, both_ways = ("┠", "┨", "╂") if origin == column else ("├", "┤", "┬")
+        cells[origin] = (to_right if leftmost == origin else to_left if rightmost == origin else both_ways, "")
         if origin == column:
-            self._label(cells, first, origin, low, high)
+            self._write_label(cells, first, origin, leftmost, rightmost)
         return cells
 
     def _arrival(self, i: int) -> list[Cell]:
+        """Return the line on which an arrow turns from its lane into its receiver, or is lost; and free the lane."""
         arrow, x = self.chart.arrows[i], self._lane_or_door(i)
         has_lane, side = i in self.geometry.arrows, side_of(arrow.source, arrow.target)
         if has_lane:
@@ -243,7 +259,7 @@ class _Painter:
             cells[x] = ("×", WRONG)
             return cells
         if has_lane:
-            self._run(cells, x, door, arrow)
+            self._draw_horizontal(cells, x, door, arrow)
             cells[x] = ("╰" if side == LEFT else "╯", _style(arrow))
         cells[door] = ("►" if side == LEFT else "◄", _style(arrow))
         return cells
@@ -258,25 +274,28 @@ class _Painter:
         if i in self.geometry.arrows:
             self.verticals[self.geometry.arrows[i]] = ("╎" if arrow.control else "│", _style(arrow))
 
-    def _run(self, cells: list[Cell], start: int, end: int, arrow: Arrow) -> None:
+    def _draw_horizontal(self, cells: list[Cell], start: int, end: int, arrow: Arrow) -> None:
         """Draw a horizontal line between two cells, in front of lifelines and behind lanes."""
         for x in range(min(start, end) + 1, max(start, end)):
             if x not in self.verticals or x in self.geometry.columns:
                 cells[x] = ("╌" if arrow.control else "─", _style(arrow))
 
-    def _label(self, cells: list[Cell], arrow: Arrow, origin: int, low: int, high: int) -> None:
+    def _write_label(self, cells: list[Cell], arrow: Arrow, origin: int, low: int, high: int) -> None:
         """Write the label on the free stretch of the line that is nearest to the sender, if there is one."""
         free = {x for x in range(low, high) if cells[x][0] in "─╌" and x not in self.geometry.columns}
+        # Try it with spaces around it, then without, and last without a piece of line on either side.
         for text, border in ((f" {arrow.label} ", 1), (arrow.label, 1), (arrow.label, 0)) if arrow.label else ():
             size = cell_len(text)
             starts = [x for x in free if free.issuperset(range(x - border, x + size + border))]
             if starts:
+                # The middle of the text should be nearest to the origin. The text takes one cell, and empties the rest.
                 x = min(starts, key=lambda x: (abs(2 * x + size - 1 - 2 * origin), -x))
                 cells[x : x + size] = [(text, cells[x][1]), *[("", "")] * (size - 1)]
                 return
 
     def _paint_unfinished(self) -> None:
         """End the arrows and waits that outlast the run, and name them; the highlighted ones first."""
+        # By (is not highlighted, description): the label and the lane, if any, of each arrow or wait.
         groups: dict[tuple[bool, str], list[tuple[str, int | None]]] = defaultdict(list)
         for i in self.ended[None]:
             arrow = self.chart.arrows[i]
@@ -297,6 +316,7 @@ class _Painter:
             self._emit([cells], "", [(f"{state}: {', '.join(labels)}", FAINT if is_ordinary else HIGHLIGHT)])
 
     def _blank(self) -> list[Cell]:
+        """Return a line with nothing but the lifelines and the occupied lanes."""
         return [self.verticals.get(x, (" ", "")) for x in range(self.geometry.width)]
 
     def _emit(self, grid: list[list[Cell]], number: str, texts: list[tuple[str, str]]) -> None:

@@ -1,4 +1,9 @@
-"""Executes one run of replicas step by step, to record it as a trace or to replay a trace."""
+"""Executes one run of replicas step by step, to record it as a trace or to replay a trace.
+
+A run is a list of `Move`s. Each gives one input line to one replica, or duplicates or loses a packet. An operation
+usually answers with an *update*, which becomes a message to all other replicas. In a *sync* protocol there are no such
+updates; any reply may instead list packets for single replicas, which a trace shows as signals.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +45,9 @@ class Move(NamedTuple):
 
 
 class _Transit(NamedTuple):
+    """A packet in transit, with the input `line` that its receipt causes, and the number of the `operation` that sent
+    it; -1 for a packet of a sync protocol."""
+
     packet: TracePacket
     line: bytes
     operation: int
@@ -130,6 +138,7 @@ class Execution:
         return name if self._labels[name] == 1 else f"{name}#{self._labels[name]}"
 
     def _give(self, me: int, line: bytes) -> History:
+        """Give an input to a replica, and return its new history, with the reply."""
         if self.histories[me].reply.error is not None:
             raise ImpossibleMove(f"replica {me} has failed")
         history = self.histories[me] = self.histories[me].after(line)
@@ -137,12 +146,15 @@ class Execution:
         return history
 
     def _record(self, step: TraceStep, history: History) -> None:
+        """Append a step to the trace, with the replica's new view and the packets that its reply lists."""
         me = history.me
         require_valid_packets(history, self._bounds.processes, self._interface.sync)
-        more = tuple(self._transmit(me, to, None, receive_line(me, body), -1) for to, body in history.reply.packets)
+        sync_packets = tuple(
+            self._transmit(me, to, None, receive_line(me, body), -1) for to, body in history.reply.packets
+        )
         states = (TraceState(me, _encode_view(history)),)
         self.steps.append(
-            TraceStep(step.event, step.message, step.taken, step.called, step.packets + more, states=states)
+            TraceStep(step.event, step.message, step.taken, step.called, step.packets + sync_packets, states=states)
         )
         self._exchanges.append(_exchange(len(self.steps), history))
 

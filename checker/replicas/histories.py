@@ -3,6 +3,10 @@
 A replica depends only on its own inputs, so its state is the sequence of those: a `History`. A program cannot be reset
 to an earlier state, so each history is run from `init` on. One run answers all its prefixes, and prefixes that are
 known already test that the program is deterministic.
+
+`Replicas.answer` streams many histories to several *instances* (running copies of the program) without waiting. If an
+instance fails, it is not yet clear which input was the cause. So the suspects are run again on a new instance, one
+input at a time. A failure that recurs becomes the reply of its history; one that does not is *spurious*.
 """
 
 from __future__ import annotations
@@ -85,6 +89,7 @@ class Replicas:
         self.remarks: set[str] = set()
         self._replies: dict[bytes, Reply] = {}
         self._instances: list[tuple[ChildProcess, deque[History]]] = []
+        """Each instance, with the histories whose last inputs it has yet to answer, in order."""
         self._inputs = 0
         self._max_instances = min(MAX_CHILDREN, portable.worker_count())
 
@@ -116,11 +121,12 @@ class Replicas:
     def answer(self, histories: Iterable[History], interrupted: Callable[[], bool] = lambda: False) -> None:
         """Get the replies of these histories. Returns early if `interrupted`, or when it finds a new failure."""
         wanted = dict.fromkeys(history for history in histories if history.reply is UNANSWERED)
-        inner = {history.parent for history in wanted}
-        queue = deque(history for history in wanted if history not in inner)
+        # Running a history answers its prefixes too, so a parent of a wanted one needs no run of its own.
+        parents = {history.parent for history in wanted}
+        queue = deque(history for history in wanted if history not in parents)
         if self._inputs > MAX_INPUTS_PER_START:
             self.close()
-            self._inputs = MAX_CHILDREN * INPUTS_PER_CHILD
+            self._inputs = MAX_CHILDREN * INPUTS_PER_CHILD  # not 0, so that all instances start again at once
         try:
             while queue or any(pending for _, pending in self._instances):
                 if interrupted():
@@ -145,6 +151,7 @@ class Replicas:
         histories = [self.roots[-1]]
         for history in histories:  # the list grows
             histories += (child for child in (history.children or {}).values() if child.reply is not UNANSWERED)
+        # An even sample of the tree, the longest histories first.
         sample = histories[:: -(1 + len(histories) // RECHECK_SAMPLE_SIZE)]
         child = self._start_child()
         try:
@@ -175,6 +182,7 @@ class Replicas:
             self._inputs += len(path)
             child.write(b"\n".join([*[history.line for history in path], b""]))
         busy = [(child, len(pending)) for child, pending in self._instances if pending]
+        # While all have enough to do, let their replies accumulate instead of waking up for each line.
         if all(count > MAX_PENDING // 4 for _, count in busy):
             portable.wait_for_pipes([], [], 3 * BATCH_WAIT_SECONDS)
         readable = [pipe for child, _ in busy for pipe in child.readable]
@@ -200,8 +208,8 @@ class Replicas:
             except _Failed as failure:
                 return [history], str(failure)
             except (ProgramExited, ReplyTimeout) as failure:  # its last replies may have been lost in a buffer
-                inner = {history.parent for history in pending}
-                return list(dict.fromkeys(history for history in pending if history not in inner)), failure.what
+                parents = {history.parent for history in pending}
+                return list(dict.fromkeys(history for history in pending if history not in parents)), failure.what
             except ProtocolViolation as violation:
                 raise self._build_error(violation, history) from None
         return None

@@ -75,7 +75,8 @@ class Invariant:
             step = ReplicaStep(history.me, event["type"], event.get("name"), event.get("value"), event.get("from"))
             return {"before": json.loads(before), "after": json.loads(after), "step": step}
 
-        return self._evaluate((before, after, "step" in self.roles and (history.me, history.line)), arguments)
+        step_key = "step" in self.roles and (history.me, history.line)  # other invariants share verdicts across steps
+        return self._evaluate((before, after, step_key), arguments)
 
     def holds_for(self, views: tuple[str, ...]) -> bool:
         """Evaluate a global invariant on the views of all replicas, as JSON strings. Raises PropertyError."""
@@ -120,6 +121,8 @@ def load_invariant(spec: str | Callable[..., Any]) -> Invariant:
     except (TypeError, ValueError):
         raise SpecificationError(f"the property {name} must be a function of {SIGNATURES}") from None
     names_given = tuple(p.name for p in parameters if p.default is p.empty and "POSITIONAL_" in p.kind.name)
+    # The number of parameters gives their roles. Their names count only if they are these roles, or `views`.
+    # Two parameters with a name such as `state` or `step` suggest a mistaken signature, and are refused.
     usual = {1: ("view",), 2: ("before", "after"), 3: ("before", "step", "after")}.get(len(names_given))
     if usual is None or (len(names_given) == 2 and {"step", "state", "past"} & set(names_given)):
         raise SpecificationError(f"the property {name} takes ({', '.join(names_given)}); give it {SIGNATURES}")

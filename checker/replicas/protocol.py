@@ -53,6 +53,7 @@ class Interface(NamedTuple):
 
 def operation_line(name: str, me: int, earlier: int, processes: int) -> bytes:
     """Build the input for an operation of `me`, after `earlier` own ones. Its value occurs only once in a run."""
+    # The replicas take turns in the sequence a, b, ..., z, a1, b1, ...
     lap, letter = divmod(earlier * processes + me - 1, 26)
     return _compact({"type": "operation", "name": name, "value": f"{chr(ord('a') + letter)}{lap or ''}"}).encode()
 

@@ -38,6 +38,7 @@ class _ConsistencyChecker:
         self.processes = range(1, processes + 1)
         self.sent: dict[MessageId, frozenset[int]] = {}
         self.sent_before_restart: set[tuple[MessageId, int]] = set()
+        """(message, sender) for each message whose sender has restarted since."""
         self.send_counts = dict.fromkeys(self.processes, 0)
         self.in_transit: dict[int, TracePacket] = {}
         self.last_packet = 0
@@ -51,8 +52,10 @@ class _ConsistencyChecker:
         elif step.kind in ("receive", "duplicate", "lose"):
             self._check_taken_packet(step)
         self._check_new_packets(step)
-        own = {n for n, p in self.in_transit.items() if p.sender == step.process} if step.kind == "crash" else set()
-        if not own.issuperset(step.cut):
+        may_be_cut = (
+            {n for n, p in self.in_transit.items() if p.sender == step.process} if step.kind == "crash" else set()
+        )
+        if not may_be_cut.issuperset(step.cut):
             raise TraceFormatError("only a crash cuts off packets, and only those of its process that are in transit")
         update_in_transit(self.in_transit, step)
         in_transit = self.in_transit.values()

@@ -124,6 +124,7 @@ class JsonFields:
 def check_value(value: Value, where: str) -> None:
     """Raise `TraceFormatError` for a value that no model could have: nested too deeply, or with too many parts."""
     level, count = [value], 0
+    # One level of a value takes up to three of JSON, as in {"map": [[key, value]]}.
     for _ in range(3 * MAX_DEPTH + 3):
         level = [part for v in level for part in _children(v)]
         count += len(level)

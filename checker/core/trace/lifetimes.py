@@ -46,11 +46,12 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
 
     On a FIFO channel a packet does not arrive, and so does not begin to wait, before the older ones have arrived.
     """
-    ended: dict[int, tuple[int, bool]] = {}
-    waits: dict[int, int] = {}
-    released: dict[int, int] = {}
-    refused: set[int] = set()
-    under_way: list[TracePacket] = []
+    # The keys are the numbers of packets.
+    ended: dict[int, tuple[int, bool]] = {}  # the step that received or lost it, and whether it was lost
+    waits: dict[int, int] = {}  # the step after which it first had to wait
+    released: dict[int, int] = {}  # the step that ended its latest wait
+    refused: set[int] = set()  # the packets that their receivers refuse now
+    under_way: list[TracePacket] = []  # those that have neither ended nor begun to wait, the oldest first
     for i, step in enumerate(trace.steps):
         if step.taken is not None and step.kind != "duplicate":
             ended[step.taken] = (i, step.kind == "lose")
@@ -58,15 +59,16 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
         ended.update({packet.number: (i, False) for packet in step.packets if packet.met})
         under_way = [p for p in (*under_way, *step.packets) if p.number not in ended and p.number not in waits]
         refused_before, refused = refused, {waiting.packet for waiting in step.waiting}
+        # A waiting packet is released in this step, unless it is still refused.
         released.update({number: i for number in refused_before if number in waits and number not in ended})
         for number in refused:
             released.pop(number, None)
-        occupied = set()
+        blocked_channels = set()
         for packet in under_way:
-            if packet.number in refused and (packet.sender, packet.to) not in occupied:
+            if packet.number in refused and (packet.sender, packet.to) not in blocked_channels:
                 waits[packet.number] = i
             elif trace.bounds.channel.startswith("fifo"):
-                occupied.add((packet.sender, packet.to))
+                blocked_channels.add((packet.sender, packet.to))
     return tuple(
         PacketLifetime(
             packet,
@@ -106,9 +108,10 @@ def sender_waits(trace: Trace) -> tuple[HoldInterval, ...]:
     for i, step in enumerate(trace.steps):
         if step.is_send and step.message and step.id and any((step.id, d) not in step.held for d in step.message.dests):
             since[step.id] = i
-        gone = {message for packet in step.packets for message in (packet.message, *packet.carries)}
-        gone |= {m for m, at in step.delivered if at != m[0] or len(dests.get(m, ())) == 1}
-        for message in [m for m in since if m in gone or (step.kind == "crash" and step.process == m[0])]:
+        departed = {message for packet in step.packets for message in (packet.message, *packet.carries)}
+        # `m[0]` is the sender. Its own delivery ends the wait only if the message has no other destination.
+        departed |= {m for m, at in step.delivered if at != m[0] or len(dests.get(m, ())) == 1}
+        for message in [m for m in since if m in departed or (step.kind == "crash" and step.process == m[0])]:
             if (start := since.pop(message)) < i:
                 intervals.append(HoldInterval(message, message[0], start, i))
     return (*intervals, *(HoldInterval(message, message[0], i, None) for message, i in since.items()))

@@ -61,6 +61,7 @@ class _ReplayState:
     finished: bool = True
     violated: frozenset[str] = frozenset()
     is_state_violated: bool | None = None
+    """Whether the recorded property is violated in the state where the trace says so; None if a state cannot tell."""
     loop: LoopMonitor = field(default_factory=LoopMonitor)
 
     def note_difference(self, step: int, difference: str | None) -> None:

@@ -5,6 +5,9 @@ its field names, and so does an outermost dict of names. A tuple, list or deque 
 (sorted), a mapping {"map": [[key, value], ...]} (a dict in its own order), and an enum member its name. An integer
 beyond 2^53 becomes {"int": "0x..."}, so that any JSON reader keeps it exact. Mutable objects, lists, deques, and
 classes that would look alike in one trace, become {"class": name, ...fields} or {"class": name, "value": ...}.
+
+For example, the named tuple `State(clock=(1, 0), log=frozenset({3}))` becomes {"clock": [1, 0], "log": {"set": [3]}}.
+An object with field names is called a *record*, and one such as {"set": ...} or {"map": ...} is *tagged*.
 """
 
 from __future__ import annotations
@@ -98,6 +101,7 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
     Precede's own classes, dicts and sets are never named, nor is the first of `_PLAIN` among those that look alike.
     Lists, deques and the classes of other mutable objects are always named.
     """
+    # The classes seen with each tuple of field names, and with each text. The values are visited level by level.
     alike: defaultdict[object, set[type]] = defaultdict(set)
     ambiguous: set[type] = set()
     level, depth = list(values), 0
@@ -190,7 +194,7 @@ def format_named(value: Value) -> str:
         if _is_message(value):
             return f"{format_value(value['sender'])}.{format_value(value['number'])}"
         kind = printable(value[CLASS]) if _has_class(value) else ""
-        named = list(value.items())[bool(kind) :]
+        named = list(value.items())[1 if kind else 0 :]  # without the class name, which comes first
         if kind and [name for name, _ in named] == ["value"]:
             return f"{kind}({format_named(value['value'])})"
         return f"{kind}({', '.join(f'{printable(name)}={format_named(part)}' for name, part in named)})"

@@ -1,4 +1,8 @@
 // Hosts a Maelstrom node in JavaScript for the adapter (../examples/maelstrom.py, which defines the commands).
+// precede needs the node to give the same output for the same inputs, and at once. So its timers run on the virtual
+// clock of virtual.cjs. For each command, `serve` gives the node a line or fires its timers, lets the event loop run
+// until nothing is left to do (`settle`), and answers with what the node has written.
+// Each run needs a new instance of the node.
 // A new instance of a CommonJS node is its modules, loaded again. Any other node needs a new process.
 "use strict";
 const fs = require("fs");
@@ -8,7 +12,7 @@ const { real, remarks, timers } = virtual;
 
 const SILENCE = 10_000; // how many milliseconds a silent node is given to transmit: as long as Maelstrom waits at its end
 const TOGETHER = 50; // timers that are due within this time after one that transmits fire with it
-const MAX_FIRINGS = 1100;
+const MAX_FIRINGS = 1100; // in one command, so that a fast, silent timer cannot keep the adapter waiting
 
 const { readSync } = fs;
 const exit = process.exit.bind(process);
@@ -51,11 +55,13 @@ async function passTime() {
     if (!timer || timer.deadline > end) return (virtual.now = Math.max(virtual.now, end)), true;
     await fire(timer);
   }
+  // Fire the timers that are due very soon too, unless they were cleared or set again meanwhile.
   const limit = virtual.now + TOGETHER;
   for (const [timer, deadline] of pending) if (timers.has(timer.id) && timer.deadline === deadline && deadline <= limit) await fire(timer);
   return false;
 }
 
+// Resets the clock, the random numbers and the streams for a new instance.
 function prepare(seed) {
   timers.clear();
   remarks.clear();
@@ -66,8 +72,10 @@ function prepare(seed) {
 
 const ownModules = new Set(Object.keys(require.cache));
 const nodeModules = () => Object.keys(require.cache).filter((file) => !ownModules.has(file));
+// Whether a module can be loaded again: JSON or CommonJS, without native code, TypeScript or ES imports.
 const isPlain = (file) => file.endsWith(".json") || (!/\.(node|mjs|[cm]?ts)$/.test(file) && !/\bimport\s*[("'{*]|^(import|export)\s/m.test(fs.readFileSync(file, "utf8")));
 
+// Answers the adapter and carries out its commands. `globals` and `listeners` are those from before the node's start.
 async function serve(globals, listeners) {
   let canReload;
   for (let isIdle = false; ; ) {
@@ -83,6 +91,7 @@ async function serve(globals, listeners) {
       answer({ ended: "", last: !canReload });
       if (!canReload) exit(0);
       prepare(readCommand().new);
+      // Remove what the old instance has left behind, and load the main module again.
       for (const file of nodeModules()) delete require.cache[file];
       for (const name of Reflect.ownKeys(globalThis)) if (!globals.has(name)) delete globalThis[name];
       for (const event of process.eventNames()) for (const each of process.listeners(event)) if (!listeners.has(each)) process.off(event, each);
@@ -102,6 +111,7 @@ function fail(error) {
   failure ??= error instanceof Error ? String(error) : JSON.stringify(error);
 }
 
+// Start-up. This file is loaded before the node's first line, which runs once the first `settle` below waits.
 process.env.PRECEDE_CONTROL = "off";
 answer({ host: "node" });
 virtual.install("incomplete");

@@ -1,7 +1,14 @@
 """Hosts a Maelstrom node in Python for the adapter (../examples/maelstrom.py, which defines the commands).
 
-The process forks before the node's first line, once for each instance. In an instance only one thread runs at a time,
-until it blocks. When all are blocked, the adapter gets the node's output, and gives it a line or lets time pass.
+A node of the test bench Maelstrom is an ordinary program with threads, sleeps and timeouts. precede needs it to give
+the same output for the same inputs, and at once. So this module is loaded into the node's process, and replaces its
+threads, locks, `sleep` and `select` by versions that run on the virtual clock of `precede_virtual`.
+
+Only one thread runs at a time: it has the *turn*. Where it would block, it registers a `_Waiter` and passes the turn to
+a thread that can go on. When none can, `_drive` sends the node's output to the adapter, which answers with a line for
+the node or lets time pass. Time then jumps to the next deadline, so `sleep(5)` takes no real time.
+
+Each run needs a new *instance* of the node. For that, the process forks before the node's first line (`install`).
 """
 
 from __future__ import annotations
@@ -23,11 +30,13 @@ SILENCE_NS = 10 * 10**9
 TOGETHER_NS = 50_000_000
 """Timers that are due within this time after one that transmits fire with it."""
 MAX_FIRINGS = 1100
+"""The most timers that fire in one command, so that a fast, silent timer cannot keep the adapter waiting."""
 POLL_SECONDS = 0.05
 """How long a loop that polls its input and watches the clock is put to sleep."""
 THREADS = "warning the node's threads took turns in one fixed order; races between them were not explored"
 ALARMS = "incomplete the node sets a timer of the operating system, which could not be controlled"
 
+# The real functions, saved before they are patched.
 _allocate, _select, _read, _write = _thread.allocate_lock, select.select, os.read, os.write
 _loads, _dumps = json.loads, json.dumps
 
@@ -38,12 +47,14 @@ class _Waiter:
     def __init__(self, is_ready: Callable[[], object], timeout: float | None = None) -> None:
         self.is_ready = is_ready
         self.deadline = None if timeout is None else virtual.now + int(timeout * 1e9) + (1000 if timeout > 0 else 0)
+        # A real lock, on which the thread sleeps until `_pass_turn` releases it.
         self.turn = _allocate()
         self.turn.acquire()
 
 
 _waiters: list[_Waiter] = []
 _empty_polls = _reads_at_poll = 0
+"""The number of polls in a row that found nothing, and `virtual.reads` at the last poll."""
 _driver = iter(())
 """Advancing it makes something happen when all threads are blocked."""
 
@@ -119,6 +130,7 @@ def _note_exception(error: BaseException) -> None:
 
 
 def _patch_threads() -> None:
+    """Make new threads wait for their turn, and let `join`, locks and the end of the main thread pass it on."""
     running: set[threading.Thread] = set()
 
     def start(thread: threading.Thread) -> None:
@@ -169,6 +181,11 @@ def _descriptor(file) -> int:
 
 
 def _select_in_turn(reading, writing, exceptional, timeout: float | None = None):
+    """Stand in for `select.select`, and let other threads run while it waits.
+
+    A loop that polls with a timeout of 0 would keep the turn for ever. After some empty polls it is made to block: for
+    `POLL_SECONDS` if it may be waiting for the clock or for another file, and otherwise until there is input.
+    """
     global _empty_polls, _reads_at_poll
     if timeout is not None and timeout <= 0:
         _empty_polls += 1
@@ -224,6 +241,7 @@ def _drive(commands, answers: int, node_input: int, node_output: int, preloaded:
         command = _loads(commands.readline() or '{"end": true}')
         is_idle, virtual.reads = False, 0
         if "end" in command:
+            # Tell the parent which library modules were imported, so that later instances inherit them.
             new = [name for name in sys.modules if name not in preloaded]
             library = [name for name in new if virtual.is_library_file(getattr(sys.modules[name], "__file__", None))]
             _write(_imports[1], " ".join(library).encode()[:60_000])
@@ -252,6 +270,7 @@ def _pass_time(has_output: Callable[[], object]):
         virtual.now, virtual.reads = max(virtual.now, timers[0].deadline), 0
         yield
         if has_output():
+            # Let the timers that are due very soon fire in the same step.
             near = [timer.deadline for timer in pending if timer.deadline <= virtual.now + TOGETHER_NS]
             virtual.now = max([virtual.now, *near])
             yield
@@ -282,6 +301,7 @@ def install() -> None:
         gc.freeze()  # else a collection in the child copies all pages
         child = os.fork()
         if child == 0:
+            # The node's standard input and output become pipes whose other ends `_drive` holds.
             (reading, node_input), (node_output, writing) = os.pipe(), os.pipe()
             os.dup2(reading, 0)
             os.dup2(writing, 1)
@@ -290,6 +310,7 @@ def install() -> None:
             virtual.reseed(_loads(line)["new"])
             _driver = _drive(commands, answers, node_input, node_output, set(sys.modules))
             return
+        # The parent waits for the instance to end, imports what that needed, and reports the end.
         status = os.waitpid(child, 0)[1]
         has_names = _select([_imports[0]], [], [], 0)[0]
         for name in _read(_imports[0], 1 << 16).decode().split() if has_names else ():

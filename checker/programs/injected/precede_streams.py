@@ -1,5 +1,18 @@
 """Follows the inputs and answers of a Python program, and sets its clock and its random numbers for each input.
 
+This module is loaded into the program's process, and sits between it and its standard input and output. precede ends
+each input with a virtual time, and `init` also with a seed. These fields are removed, and applied through
+`precede_virtual`. What the program did with them is reported in *remarks*: extra lines before its answer.
+
+    precede writes      {"type":"timer","time":1800000060001}
+    the program reads   {"type":"timer"}, and calls time.time(), which gives about 1800000060.001
+    precede reads       #precede clock
+                        and then the program's answer
+
+A *step* lasts from one answer to the next: the program may read many inputs ahead, so the time of an input takes effect
+only when the one before it is answered. *Bulk mode* does without that, for speed. It reports only whether the clock or
+random numbers were used at all.
+
 Threads and the timers of asyncio run in real time here; they are only reported.
 """
 
@@ -26,7 +39,9 @@ _lock = _thread.RLock()
 _unanswered: deque[tuple] = deque()
 """(seed, time) of each input that the program has read but not answered. The first one is in effect."""
 _reported: set[str] = set()
+"""The remarks that precede has got already. Only "clock" is repeated, for each step that reads the clock."""
 _incoming = _outgoing = _rest = b""
+"""An unfinished input line, an unfinished output line, and input that is ready for the program to read."""
 _main_thread = _thread.get_ident()
 _is_quiet = os.environ.get("PRECEDE_CONTROL") == "on"
 _is_bulk = os.environ.get("PRECEDE_BULK") == "on"
@@ -48,6 +63,7 @@ def _accept(line: bytes) -> bytes:
     seed = None
     if line.startswith(b'{"type":"init"'):
         line, seed = _take_number(line, b"seed")
+        # Without a seed, derive one from the line, which names the process.
         seed = seed or int.from_bytes(line, "little") % 1_000_000_007
         milliseconds = milliseconds or virtual.EPOCH_NS // 10**6
     elif line.endswith(b',"jump":true}'):
@@ -74,6 +90,7 @@ def _accept_in_bulk(lines: list[bytes]) -> bytes:
 
 
 def _begin_step(seed: int | None, milliseconds: int | None) -> None:
+    """Set the clock for the next input. One with a seed is `init`, which also restarts the random numbers."""
     virtual.reads = 0
     virtual.remarks.discard("clock")
     if seed is None:
@@ -148,6 +165,7 @@ def _write_in_bulk(data: bytes) -> int:
 
 
 def _release_output() -> None:
+    """In bulk mode, write the new remarks and then the output that was held back."""
     global _owed
     text, _owed = b"".join(_held), max(_owed, 0)
     _held.clear()
@@ -180,6 +198,7 @@ class _Output(io.RawIOBase):
 
 
 def _pass_time(seconds: float) -> None:
+    """Stand in for `time.sleep`. In the main thread it moves the virtual clock too; in another it is a real timer."""
     if _thread.get_ident() == _main_thread:
         virtual.now += int(seconds * 1e9)
     else:

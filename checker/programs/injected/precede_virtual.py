@@ -1,5 +1,10 @@
 """Replaces the clocks and the sources of random numbers of the Python program that precede checks.
 
+precede runs a program many times on the same inputs, and needs the same answers. So this module, which is loaded into
+the program's process, makes all clocks read the variable `now`, and derives all random numbers from one seed. Its users
+(`precede_streams`, `precede_host`) set `now` and call `reseed` as the inputs demand. Each use of the clock or of random
+numbers adds a *remark*, a short text that they pass on to precede (../control.py).
+
 Modules are patched when the program imports them, so that its own modules of the same names still win.
 """
 
@@ -25,6 +30,7 @@ BUSY_READS = 1000
 """A program that reads the clock this often in one step is waiting for it, so each further read takes a millisecond."""
 
 now = EPOCH_NS
+"""The virtual time, in nanoseconds since 1970."""
 reads = 0
 """The number of times that the program has read the clock in this step."""
 remarks: set[str] = set()
@@ -37,8 +43,11 @@ real_time_callers = {"logging"}
 _seed = 0
 _generator = _random.Random(0)
 _unseeded = _weakrefset.WeakSet()
+"""The generators that outlive a run and have no seed from the program. `reseed` seeds each by its number."""
 _fresh_states: dict[int, object] = {}
+"""The state of each of these just after `reseed`, by its number, to see whether it has been used."""
 _originals: list[tuple[object, str, object]] = []
+"""(owner, name, old value) for each patch."""
 _import_hooks: dict[str, list] = {}
 
 
@@ -140,9 +149,12 @@ def note_random_use() -> None:
 
 
 def _patch_clock(name: str, origin: int) -> None:
+    """Replace the clock `time.<name>` and its `_ns` version. It reads 0 at the virtual time `origin`."""
+
     def make(real, unit):
         def clock(*arguments):
             package = caller()
+            # The program itself calls `loop.time()`, and so reads the clock through asyncio.
             if package == "asyncio" and caller(3) != "asyncio" and sys._getframe(1).f_code.co_name == "time":
                 remarks.add(LOOP_CLOCK if package in real_time_callers else "clock")
             if package in real_time_callers:
@@ -158,6 +170,8 @@ def _patch_clock(name: str, origin: int) -> None:
 
 
 def _patch_calendar(name: str, position: int, current) -> None:
+    """Make `current()` the default of the argument at `position` of `time.<name>`, in place of the real time."""
+
     def convert(*arguments):
         if len(arguments) <= position or arguments[position] is None:
             arguments = (*arguments[:position], current())
@@ -180,6 +194,8 @@ def _urandom(size: int) -> bytes:
 
 
 def _patch_random(module) -> None:
+    """Make generators that get no seed take one from `reseed`, and not from the operating system."""
+
     def seed(self, a=None, *arguments, **keywords):
         if a is None and "tempfile" not in (caller(), caller(3)):  # several instances share the temporary folder
             a = _generator.getrandbits(64)
@@ -193,6 +209,7 @@ def _patch_random(module) -> None:
     real = patch(module.Random, "seed", seed)
     patch(module, "seed", module._inst.seed)
     patch(module, "_urandom", os.urandom)
+    # `_inst` is the generator behind `random.random()` and the like. Its number is far from those of the others.
     module._inst._precede_number = 999
     _unseeded.add(module._inst)
     real(module._inst, _seed * 1000 + 999)
@@ -233,6 +250,8 @@ def replace_output(raw_class: type) -> None:
 
 
 def _replace_stream(name: str, descriptor: int, raw_class: type, buffer_class: type) -> None:
+    """Make `sys.<name>`, and every file that is opened on its descriptor, use an instance of `raw_class`."""
+
     def open_file(file, mode="r", buffering=-1, encoding=None, errors=None, newline=None, *more, **keywords):
         if type(file) not in (int, str) or file not in (descriptor, f"/dev/{name}"):
             return real_open(file, mode, buffering, encoding, errors, newline, *more, **keywords)

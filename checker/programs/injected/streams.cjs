@@ -1,4 +1,7 @@
 // Gives a Node program one input at a time, with the clock and the random numbers set for it.
+// This file is loaded into the program's process, between it and its standard input and output. precede ends each input
+// with a stamp: the virtual time, and for `init` a seed. The stamp is removed, and applied through virtual.cjs. A step
+// lasts from an input to its answer. Before the answer come the remarks on the step, such as "#precede clock".
 // Timers fire when an input moves the clock past them, and in real time while the program waits for one to answer.
 "use strict";
 const fs = require("fs");
@@ -18,12 +21,14 @@ let lines = [], position = 0, incoming = "", outgoing = Buffer.alloc(0); // inpu
 let lasting; // the timers that are older than the first `init`, and so outlive each run
 let isAnswerDue = false, isFeeding = false, hasEnded = false, realInput, alarm, inputTime;
 
+// Adds the complete lines in `bytes` to `lines`, of which those before `position` have been given to the program.
 function receive(bytes) {
   const parts = (incoming + bytes.toString("latin1")).split("\n");
   incoming = parts.pop();
   [lines, position] = [lines.slice(position).concat(parts), 0];
 }
 
+// Starts a new run at `init`. Without a seed, one is derived from the line, which names the process.
 function reset(line, seed, time) {
   if (!lasting) {
     lasting = [...timers.values()];
@@ -62,6 +67,7 @@ function* dueTimers() {
 
 const nextTurn = () => new Promise(real.setImmediate);
 
+// Pushes the waiting inputs into `process.stdin`, each only after the answer to the one before it.
 async function feed() {
   if (isFeeding) return;
   isFeeding = true;
@@ -79,6 +85,7 @@ async function feed() {
   setAlarm();
 }
 
+// Sets a real timer for the next virtual one, if the program owes an answer or has not had its first `init`.
 function setAlarm() {
   real.clearTimeout(alarm);
   const timer = (isAnswerDue || !lasting) && !isFeeding && virtual.nextTimer();
@@ -86,6 +93,7 @@ function setAlarm() {
   if (alarm && ![...timers.values()].some((each) => each.isRef)) alarm.unref();
 }
 
+// Returns the new remarks as lines, and lets the next input come. Only "clock" is reported more than once.
 function endStep() {
   const fresh = [...remarks].filter((remark) => !reported.has(remark));
   for (const remark of fresh) if (remark !== "clock") reported.add(remark);
@@ -95,6 +103,7 @@ function endStep() {
   return isQuiet ? "" : fresh.map((remark) => `#precede ${remark}\n`).join("");
 }
 
+// Passes on the program's complete lines of output; the first one after an input ends the step.
 function write(bytes) {
   const all = outgoing.length ? Buffer.concat([outgoing, bytes]) : bytes;
   const end = all.length > 100_000 ? all.length : all.lastIndexOf(NEWLINE) + 1;
@@ -106,6 +115,7 @@ function write(bytes) {
 let unread = Buffer.alloc(0);
 const chunk = Buffer.alloc(1 << 16);
 
+// Stands in for `fs.readSync` on standard input, for a program that does not use `process.stdin`.
 function readInput(buffer, offset, length) {
   if (typeof offset === "object" && offset) ({ offset, length } = offset);
   while (!unread.length && position === lines.length) {

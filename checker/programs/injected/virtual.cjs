@@ -1,4 +1,8 @@
 // Replaces the clocks, the timers and the sources of random numbers of the Node program that precede checks.
+// precede runs a program many times on the same inputs, and needs the same answers. So all clocks read `virtual.now`,
+// all random numbers come from one seed, and a timer is only an entry in `virtual.timers`. The users of this module
+// (streams.cjs, host.cjs) set the time and the seed, and fire the timers. Each use of the clock or of random numbers
+// adds a remark, a short text that they pass on to precede (../control.py).
 "use strict";
 const crypto = require("crypto");
 const timersModule = require("timers");
@@ -20,6 +24,7 @@ const virtual = {
   real: { setTimeout, clearTimeout, setImmediate },
 };
 
+// Each read moves the clock a little, so that a loop which waits for it ends.
 function readClock() {
   virtual.remarks.add("clock");
   return (virtual.now += ++virtual.reads < BUSY_READS ? 0.001 : 1);
@@ -58,6 +63,7 @@ virtual.reseed = (seed) => {
   for (let i = 0; i < 15; i++) next32();
 };
 
+// Returns a number in [0, 1) with 53 random bits.
 function random() {
   virtual.remarks.add("random");
   return ((next32() >>> 5) * 2 ** 26 + (next32() >>> 6)) / 2 ** 53;
@@ -74,6 +80,7 @@ function fill(target, offset = 0, size = undefined) {
 
 function randomUUID() {
   const bytes = fill(Buffer.alloc(16));
+  // The bits that mark a UUID as a random one (version 4).
   bytes[6] = (bytes[6] & 15) | 64;
   bytes[8] = (bytes[8] & 63) | 128;
   return bytes.toString("hex").replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
@@ -100,6 +107,7 @@ function patchRandom() {
 
 let lastTimerId = 0;
 
+// Stands in for Node's Timeout object. As there, a delay that is out of range counts as 1 ms.
 class Timer {
   constructor(repeats, callback, delay, values) {
     Object.assign(this, { id: ++lastTimerId, repeats, callback, values, delay: delay >= 1 && delay < 2 ** 31 ? +delay : 1, isRef: true });
