@@ -28,7 +28,7 @@ from precede.checker.core.properties import is_global, property_name
 from precede.checker.core.result import Detail, Result
 from precede.checker.programs.model import as_program
 from precede.checker.support.clock import search_time
-from precede.checker.support.errors import ImpureModel, ModelError, PropertyError, UsageError
+from precede.checker.support.errors import CallDoesNotReturn, ImpureModel, ModelError, PropertyError, UsageError
 from precede.checker.support.stop_reason import StopReason, is_interrupt
 from precede.checker.support.verdicts import Verdict
 from .explicit.abstraction_levels import FULL
@@ -256,7 +256,7 @@ class _EngineRunner:
         except UnconfirmedCallError:
             self.seconds += time.monotonic() - started
             raise
-        except (ForwardingNeeded, ImpureModel):
+        except (ForwardingNeeded, ImpureModel, CallDoesNotReturn):
             raise
         except (ModelError, PropertyError) as failure:
             self.seconds += time.monotonic() - started
@@ -343,6 +343,8 @@ def _is_small_problem(problem: Problem, engines: _EngineRunner) -> bool:
     for sends in (1, 2):
         try:
             result = engines.run_trial(sends, "states", max_states).result
+        except CallDoesNotReturn:
+            raise
         except (ModelError, PropertyError):  # the state engine reports it, unless it finds its counterexamples first
             return True
         if result.stop_reason is StopReason.STATE_LIMIT:

@@ -62,6 +62,10 @@ class ImpureModel(ModelError):
     """A model's results depend on more than its arguments: on hidden state, chance, or the order of a set."""
 
 
+class CallDoesNotReturn(ModelError):
+    """Ctrl-C or the time limit broke off a call of a model that cannot be left out. No engine should repeat it."""
+
+
 class PropertyError(PrecedeError):
     """A property raised, or returned something other than a Boolean, while it was evaluated."""
 

@@ -23,7 +23,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any, TypeVar, cast
 
-from precede.checker.support.errors import ImpureModel, ModelError, Stop, UsageError
+from precede.checker.support.errors import CallDoesNotReturn, ImpureModel, ModelError, Stop, UsageError
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
 from ..external import ExternalProgram
@@ -148,7 +148,7 @@ class ModelCalls(ContractChecker):
         except Stop as stop:
             if isinstance(stop, KeyboardInterrupt):
                 raise
-            raise ModelError(f"{self.loaded.name}: start does not return") from None
+            raise CallDoesNotReturn(f"{self.loaded.name}: start does not return") from None
 
     def build_message(self, sender: int, number: int, dests: frozenset[int], incarnation: int) -> Message:
         """Build the argument of `send`, tagged with the sender's `incarnation` (its life between two restarts).

@@ -23,7 +23,7 @@ from precede.checker.core.result import Counterexample, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import explain_lasso, replay_and_explain
-from precede.checker.support.errors import ModelError, UsageError
+from precede.checker.support.errors import CallDoesNotReturn, UsageError
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
@@ -96,7 +96,7 @@ def explore(
             space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
             run = kind.over(space, watch, checked, *bits.values())
         except Aborted:
-            raise ModelError(f"{calls.loaded.name}: start does not return") from None
+            raise CallDoesNotReturn(f"{calls.loaded.name}: start does not return") from None
         if isinstance(run, RandomWalks):
             run.seed, run.walks = seed, walks
         with record_early_stop(watch):
@@ -304,7 +304,7 @@ def collect_packets(
             space = StateSpace(calls, bounds, None, judge_facts=False)
             search = BreadthFirstSearch.over(space, watch)
         except Aborted:
-            raise ModelError(f"{calls.loaded.name}: start does not return") from None
+            raise CallDoesNotReturn(f"{calls.loaded.name}: start does not return") from None
         with record_early_stop(watch):
             search.run()
         watch.finished = True

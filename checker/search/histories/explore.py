@@ -25,7 +25,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
 from precede.checker.core.result import Counterexample, Detail, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
-from precede.checker.support.errors import ModelError, PropertyError, UsageError
+from precede.checker.support.errors import CallDoesNotReturn, ModelError, PropertyError, UsageError
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
@@ -190,7 +190,7 @@ class HistoriesCheck:
         try:
             space = (MergingSpace if merges else StateSpace)(self.calls, bounds, self.scenario, judge_facts)
         except Aborted:
-            raise ModelError(f"{self.calls.loaded.name}: start does not return") from None
+            raise CallDoesNotReturn(f"{self.calls.loaded.name}: start does not return") from None
         monitor = PropertyMonitor(Decoder(space), self.properties)
         if not by_transmissions:
             self.closure = Closure(space, monitor, self.watch, self.level, self.by_symmetry, self.assume_symmetry)

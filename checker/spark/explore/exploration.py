@@ -38,7 +38,7 @@ from precede.checker.search.explicit.fair_cycles import find_lasso
 from precede.checker.search.explicit.property_monitors import PropertyMonitor, assign_bits
 from precede.checker.search.explicit.state_space import ForwardingNeeded, StateSpace, retry_with_forwarding
 from precede.checker.search.explicit.visited import half_of, rehash_states
-from precede.checker.support.errors import ModelError
+from precede.checker.support.errors import CallDoesNotReturn
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.verdicts import Verdict
@@ -155,7 +155,7 @@ def explore_on_spark(
                 run.restore(records)
                 run.run_with_jobs(jobs)
             except Aborted:
-                raise ModelError(f"{calls.loaded.name}: a call does not return") from None
+                raise CallDoesNotReturn(f"{calls.loaded.name}: a call does not return") from None
             watch.finished = True
             run.raise_failure()
             results = _decide_properties(run, properties, bits)
