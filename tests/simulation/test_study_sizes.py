@@ -105,3 +105,10 @@ def test_a_simulation_counts_the_deliveries_that_could_have_been_early():
 
 def test_no_claim_is_decided_without_a_point():
     assert {(claim.verdict, claim.evaluated) for claim in evaluate_claims(ResultRows([]))} == {("no data", 0)}
+
+
+def test_a_history_whose_entries_share_their_predecessors_is_measured_at_once():
+    entry = (1,)
+    for _ in range(60):
+        entry = (entry, entry)
+    assert estimate_size(entry) == 4 * 2**60

@@ -43,24 +43,31 @@ def estimate_size(value: Any) -> int:
     total = 0
     # The enclosing values by id, the innermost last, each with its remaining parts. Recursion would fail on a long
     # chain, such as a history in which each entry holds the previous one.
-    path: dict[int, _Visit] = {0: _Visit(None, iter([value]))}
+    path: dict[int, _Visit] = {0: _Visit(None, iter([value]), 0)}
+    # The finished values by id, with their sizes. Entries that share their predecessors have exponentially many paths.
+    finished: dict[int, tuple[Any, int]] = {}
     while path:
         for part in next(reversed(path.values())).parts:
             if type(part) is int:  # by far the most common value, so it is tested first
                 total += _integer_size(part)
+            elif id(part) in finished:
+                _, size = finished[id(part)]
+                total += size
             elif isinstance(measured := _measure(part), int):
                 total += measured
             elif id(part) not in path:
-                path[id(part)] = _Visit(part, iter(measured))
+                path[id(part)] = _Visit(part, iter(measured), total)
                 break
         else:
-            path.popitem()
+            key, visit = path.popitem()
+            finished[key] = visit.value, total - visit.total_before
     return total
 
 
 class _Visit(NamedTuple):
     value: Any  # held, so that no other value gets its id
     parts: Iterator[Any]
+    total_before: int
 
 
 def _measure(value: Any) -> int | Iterable[Any]:
