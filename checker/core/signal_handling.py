@@ -90,10 +90,16 @@ def _asks_for_message(code: CodeType) -> bool:
 
 
 def _reads_message(code: CodeType) -> bool:
-    """Return whether code contains `packet.message`."""
+    """Return whether code contains `packet.message`, or the same for a parameter of a helper, whatever its name."""
+    packets = {"packet", *code.co_varnames[: code.co_argcount]} - {"self", "model"}
     for load, attribute in pairwise(dis.get_instructions(code)):
         # From Python 3.13 on, one instruction may load two variables.
         variable = load.argval[-1] if isinstance(load.argval, tuple) and load.argval else load.argval
-        if variable == "packet" and attribute.opname == "LOAD_ATTR" and attribute.argval == "message":
+        if (
+            isinstance(variable, str)
+            and variable in packets
+            and attribute.opname == "LOAD_ATTR"
+            and attribute.argval == "message"
+        ):
             return True
     return False
