@@ -30,6 +30,9 @@ def run_for_json(*arguments):
 
 def find_changed_fields(old, new, name=""):
     """Return the names of the old fields with another value. A missing field raises KeyError."""
+    if name == "long_runs":  # a proof may make further runs
+        workloads = {each["workload"] for each in old["runs"]}
+        new = new | {"runs": [each for each in new["runs"] if each["workload"] in workloads]}
     if isinstance(old, dict):
         return set().union(*(find_changed_fields(old[key], new[key], key) for key in old))
     if isinstance(old, list) and len(old) == len(new):

@@ -116,6 +116,7 @@ def test_json_on_stdout_is_complete_and_the_only_output(capsys):
     assert set(needed.split()) <= set(result) and err == ""
     assert result["properties"]["CausalOrder"] | {"counts": {}} == {
         "verdict": "holds", "trace_length": None, "counts": {}, "explanation": None, "note": None,
+        "evaluated": result["judged"]["deliveries"], "skipped": 0,
     }  # fmt: skip
 
 

@@ -26,6 +26,11 @@ from precede.checker.support.errors import EnvironmentProblem, UsageError
 STORED = Path(__file__).parents[1] / "data" / "explorations"
 
 
+@pytest.fixture(autouse=True)
+def validate_json() -> None:
+    """Switch --validate-json off: these tests open folders with made-up, partial problems."""
+
+
 @pytest.fixture
 def stopped(tmp_path: Path) -> Path:
     """A copy of the folder of an unfinished exploration, written by an earlier version."""

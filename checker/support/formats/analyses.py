@@ -115,7 +115,7 @@ ABLATION = Format(
             Added[float | None],
             "mean size of the distinct packets in transit, in the paper's units; null: not measured",
         ),
-        "mean_bytes": (Added[float], "the same in bytes"),
+        "mean_bytes": (Added[float | None], "the same in bytes"),
         "labels": (list, "one for each label of the model's own file, in the order of the source"),
         "labels[].label": (str, "the label of the step that is taken out"),
         "labels[].statements": (list[str], "the first line of each statement with this label"),

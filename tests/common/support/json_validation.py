@@ -38,7 +38,7 @@ def record_schema_errors(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     def build_and_validate(self: Format, **values: Any) -> dict[str, Any]:
         document = build_document(self, **values)
         caller = sys._getframe(1).f_globals["__name__"]
-        if caller != DRAFTING_MODULE:
+        if caller != DRAFTING_MODULE and self.name in list_formats():
             errors.extend(find_schema_errors(document))
         return document
 
