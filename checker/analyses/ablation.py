@@ -37,6 +37,7 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE, ConfigurationError
 from precede.checker.support.formats import ABLATION
 from precede.checker.support.progress import Progress, format_progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt, reason_of
+from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 from .sizes import MeanSize, measure_mean_size
 from .step_removal import LabelledStep, find_labelled_steps, remove_step
@@ -155,7 +156,9 @@ class Ablation:
         if self.measures_sizes and result.complete:
             size, stopped = measure_mean_size(self.calls, self.bounds, limits, on_progress)
             self.size = size if stopped is None and any(mean is not None for mean in size) else None
-        broken = {p.name for p in result.properties if p.verdict in ("violated", "not applicable") or p.empty}
+        broken = {
+            p.name for p in result.properties if p.verdict in (Verdict.VIOLATED, Verdict.NOT_APPLICABLE) or p.empty
+        }
         self.checked = tuple(p for p in self.requested if property_name(p) not in broken)
         if not self.checked:
             names = format_names(sorted(broken))
@@ -215,12 +218,12 @@ class Ablation:
         if result.complete and not result.transitions:
             note = f"no message is ever sent{remaining}"
             return AblationResult(step, (PURPOSE_RUNNING,), note=note, distinct_states=1)
-        violated = [p.name for p in result.properties if p.verdict == "violated"]
+        violated = [p.name for p in result.properties if p.verdict == Verdict.VIOLATED]
         purposes = tuple(dict.fromkeys(PURPOSES.get(name, name) for name in violated))
         # A property is `empty` if it had nothing to check: without the step, the model no longer does its work.
         if not purposes and (empty := next((p.note for p in result.properties if p.empty), None)):
             return AblationResult(step, (PURPOSE_RUNNING,), result.properties, f"{empty}{remaining}", calls=calls)
-        undecided = any(p.verdict == "incomplete" and not p.empty for p in result.properties)
+        undecided = any(p.verdict == Verdict.INCOMPLETE and not p.empty for p in result.properties)
         stopped = Stopped(f"incomplete: {result.stopped}", result.stop_reason or StopReason.OTHER) if undecided else ""
         size = None
         if self.size is not None and not undecided and RUN_CHANGING_PURPOSES.isdisjoint(purposes):
@@ -277,7 +280,7 @@ def default_properties(calls: ModelCalls) -> tuple[str, ...]:
 
 def exit_code(baseline: Result, found: list[AblationResult]) -> int:
     """Return 0 if everything was explored, and 3 if a limit or Ctrl-C left something undecided."""
-    undecided = any(p.verdict == "incomplete" for p in baseline.properties)
+    undecided = any(p.verdict == Verdict.INCOMPLETE for p in baseline.properties)
     return INCOMPLETE if undecided or not all(result.complete for result in found) else HOLDS
 
 
@@ -448,7 +451,7 @@ class AblationReport(JobResult):
                 f"inherits from {', '.join(self.ablation.bases)}, in other files, stay"
             )
         for p in self.baseline.properties:
-            if p.verdict in ("violated", "not applicable") or p.empty:
+            if p.verdict in (Verdict.VIOLATED, Verdict.NOT_APPLICABLE) or p.empty:
                 yield f"{p.name} is {p.verdict} with all steps already, so it is left out"
         if not self.baseline.complete:
             yield f"with all steps the search is incomplete: {self.baseline.stopped}"

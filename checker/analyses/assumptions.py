@@ -28,6 +28,7 @@ from precede.checker.support.files import read_bytes
 from precede.checker.support.formats import ASSUMPTIONS
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import TOOL
 from precede.models import Model
 from precede.models.catalog import CATALOG
@@ -202,7 +203,7 @@ def compute_cells(
             # In a rendezvous a fault may find no packet to act on. If a search without the fault has just as many
             # transitions, "holds" would say nothing about it.
             may_be_vacuous = (
-                bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == "holds"
+                bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == Verdict.HOLDS
             )
             faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), show) if may_be_vacuous else None
         except UsageError as error:  # the model has no self-addressed messages, or none that its send can deliver
@@ -224,7 +225,7 @@ def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress
     limits = Limits(states=MAX_STATES)
     problem = Problem(ModelCalls(loaded, bound), bound, PROPERTIES, search=STATE_SEARCH, limits=limits)
     result = model_check(problem, on_progress)
-    if result.verdict == "holds":
+    if result.verdict == Verdict.HOLDS:
         result = add_sending_report(problem, result, on_progress)
         raise_if_interrupted(result.sending.stopped if result.sending else None)
     raise_if_interrupted(result.stopped)
@@ -234,16 +235,16 @@ def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress
 def result_to_cell(model: str, switch: str, result: Result) -> Cell:
     """Summarise the result of an exploration as a cell."""
     bound = result.bounds
-    violated = [p for p in result.properties if p.verdict == "violated"]
+    violated = [p for p in result.properties if p.verdict == Verdict.VIOLATED]
     if not violated:
         if result.complete and not result.transitions:
             return Cell(model, switch, "not applicable", bound, note=NOTHING_SENT)
-        if result.verdict == "incomplete":
+        if result.verdict == Verdict.INCOMPLETE:
             return Cell(model, switch, "incomplete", bound, note=result.stopped or "")
         return Cell(model, switch, "holds", bound, note="; ".join(result.sending.warnings if result.sending else ()))
     worst = min(violated, key=lambda p: (p.name == "Delivery", p.trace_length))
     notes = [f"also {p.name}, by {p.trace_length} steps" for p in violated if p is not worst]
-    undecided = [p.name for p in result.properties if p.verdict == "incomplete"]
+    undecided = [p.name for p in result.properties if p.verdict == Verdict.INCOMPLETE]
     if undecided:
         notes.append(f"undecided: {', '.join(undecided)}; {result.stopped}")
     loop = worst.witness is not None and worst.witness.loop is not None
@@ -267,7 +268,7 @@ def _warnings(table: Table) -> Iterator[Text]:
     columns: dict[tuple[str, str], list[str]] = {}
     heads = dict(zip(SWITCHES, COLUMN_TITLES, strict=True))
     for cell in table.list_cells():
-        if cell.verdict == "holds" and cell.note:
+        if cell.verdict == Verdict.HOLDS and cell.note:
             columns.setdefault((cell.model, cell.note.partition(": ")[0]), []).append(heads[cell.switch])
     for (model, warning), names in columns.items():
         yield Text(f"warning: {model} ({', '.join(names)}): {warning}", style="yellow")

@@ -20,6 +20,7 @@ from precede.checker.support.formats import BENCH
 from precede.checker.support.progress import format_bytes
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.subprocesses import run_measured
+from precede.checker.support.verdicts import Verdict
 from precede.checker.support.version import VERSION
 
 if TYPE_CHECKING:
@@ -80,7 +81,7 @@ class Timing:
     @property
     def is_decided(self) -> bool:
         """Whether the tool answered the question."""
-        return self.verdict in ("holds", "violated")
+        return self.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
 
 
 class ChildFailed(PrecedeError):
@@ -138,7 +139,7 @@ def run_child(command: Sequence[str], complete: bool = True, **options: Any) -> 
     child = _run_timed(command, **options)
     if list_cached_kernels() != compiled:
         child = _run_timed(command, **options)
-    if complete and child.output.get("verdict") == "violated":
+    if complete and child.output.get("verdict") == Verdict.VIOLATED:
         raise UsageError(
             f"{child.output['model']} violates a property within this bound, where a search may end early: there is "
             "nothing to compare; choose a model or a bound that holds"
@@ -193,7 +194,7 @@ def measure_tlc(
 ) -> Measurement:
     """Measure TLC. Raises EnvironmentProblem if it explores less than the bound."""
     result = run_tlc_on(model, bounds, workers, on_progress=on_progress)
-    if result.distinct_states is None or result.transitions is None or result.verdict == "incomplete":
+    if result.distinct_states is None or result.transitions is None or result.verdict == Verdict.INCOMPLETE:
         raise EnvironmentProblem(f"TLC did not explore the whole bound: {result.stopped}")
     tool = f"TLC -workers {workers}"
     return Measurement(model, tool, result.distinct_states, result.transitions, round(result.seconds, 3))

@@ -37,6 +37,7 @@ from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem, 
 from precede.checker.support.files import write_text
 from precede.checker.support.formats import TLC
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
+from precede.checker.support.verdicts import Verdict
 from precede.checker.tlc import (
     ComparisonRow,
     Simulation,
@@ -317,11 +318,11 @@ def _compare_state_sets(
     If the sets differ, add a shortest run to a state that only one side has. `dump` has the states that TLC wrote.
     Raises EnvironmentProblem if TLC wrote fewer states than it counted.
     """
-    if ours.stopped is not None and ours.verdict == "incomplete":
+    if ours.stopped is not None and ours.verdict == Verdict.INCOMPLETE:
         return None, f"precede did not explore all: {ours.stopped}"
     calls, bounds = run.problem.calls, run.problem.bounds
     try:
-        if tlc.verdict == "violated":  # TLC stopped there, so its dump is partial
+        if tlc.verdict == Verdict.VIOLATED:  # TLC stopped there, so its dump is partial
             tlc = run.explore_all(dump)
         if not tlc.complete:
             return None, f"TLC did not explore all: {tlc.stopped}"

@@ -15,6 +15,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import HOLDS, USAGE, PrecedeError
 from precede.checker.support.formats import GROWTH
 from precede.checker.support.progress import format_bytes
+from precede.checker.support.verdicts import Verdict
 from . import benchmark
 from .benchmark import describe_machine, run_child
 
@@ -45,7 +46,7 @@ class GrowthRow:
     @property
     def is_measured(self) -> bool:
         """Whether the search finished: it explored the whole bound or decided every property."""
-        return self.explored or self.verdict in ("holds", "violated")
+        return self.explored or self.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
 
 
 def measure_growth(
@@ -92,12 +93,12 @@ def _measure(model: str, readings: Sequence[str], bounds: Bounds, engine: str, s
             return _measure_tlc(model, readings, bounds, seconds)
         child = run_child(build_check_command(model, readings, bounds, engine, seconds), complete=False)
     except PrecedeError as error:
-        verdict = "not applicable" if error.exit_code == USAGE else "failed"
+        verdict = Verdict.NOT_APPLICABLE if error.exit_code == USAGE else "failed"
         return GrowthRow(bounds.sends, engine, verdict, None, None, None, None, str(error), error.exit_code)
     output, verdict = child.output, child.output["verdict"]
     objects, steps = ("distinct_states", "transitions") if engine == "states" else ("local_states", "pairs")
     numbers = output[objects], output[steps], round(child.seconds, 2), child.peak_memory_bytes
-    note = output["stopped"] if verdict == "incomplete" else None
+    note = output["stopped"] if verdict == Verdict.INCOMPLETE else None
     return GrowthRow(bounds.sends, engine, verdict, *numbers, note, explored=output["stopped"] is None)
 
 
@@ -113,7 +114,7 @@ def build_check_command(model: str, readings: Sequence[str], bounds: Bounds, eng
 
 def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: float) -> GrowthRow:
     found = benchmark.run_tlc_on(model, bounds, 2, readings, time_limit=seconds)
-    stopped = (found.stopped or "it was stopped") if found.verdict == "incomplete" else None
+    stopped = (found.stopped or "it was stopped") if found.verdict == Verdict.INCOMPLETE else None
     numbers = found.distinct_states, found.transitions, round(found.seconds, 2), None
     return GrowthRow(bounds.sends, "tlc", found.verdict, *numbers, stopped, explored=found.stopped is None)
 

@@ -18,6 +18,7 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import ASSUMPTIONS
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import is_interrupt
+from precede.checker.support.verdicts import Verdict
 from .assumptions import Cell
 
 FAULTS: dict[str, dict[str, Any]] = {"": {}, "duplicate": {"duplicates": 1}, "reload": {"reloads": 1}}
@@ -45,8 +46,8 @@ class ReplicaAssumptions(JobResult):
         """Return the weakest channel with which the properties hold, or "fails", or "unknown"."""
         for channel in REPLICA_CHANNELS:
             cell = self.rows.get(fault, {}).get(channel)
-            if cell is None or cell.verdict != "violated":
-                return channel if cell and cell.verdict == "holds" else "unknown"
+            if cell is None or cell.verdict != Verdict.VIOLATED:
+                return channel if cell and cell.verdict == Verdict.HOLDS else "unknown"
         return "fails"
 
     @property
@@ -77,7 +78,7 @@ class ReplicaAssumptions(JobResult):
         yield from format_table(table, right=[1])
         yield f"\n  in all runs of {self.problem.bounds.describe_operations()}"
         yield "  a number after a property counts the steps of its shortest counterexample; `precede check` shows it"
-        notes = {cell.note for row in self.rows.values() for cell in row.values() if cell.verdict == "incomplete"}
+        notes = {cell.note for row in self.rows.values() for cell in row.values() if cell.verdict == Verdict.INCOMPLETE}
         yield from (f"incomplete: {note}" for note in sorted(notes))
 
 
@@ -108,7 +109,8 @@ def find_replica_assumptions(
                 replace(problem.bounds, sends=sends, channel=channel, **changes),
                 f"{channel}+{fault}".rstrip("+"),
             )
-            if weaker is not None and weaker.verdict == "holds":  # a stronger channel allows only some of those runs
+            # A stronger channel allows only some of the runs of a weaker one.
+            if weaker is not None and weaker.verdict == Verdict.HOLDS:
                 row[channel] = replace(weaker, switch=switch, bound=bounds)
                 continue
             show = partial(on_progress, switch)
@@ -118,7 +120,7 @@ def find_replica_assumptions(
                 (p for p in result.properties if p.witness), key=lambda p: p.trace_length or 0, default=None
             ):
                 cell = replace(cell, property=worst.name, trace_length=worst.trace_length)
-            elif result.verdict != "holds":
+            elif result.verdict != Verdict.HOLDS:
                 cell = replace(cell, note=explain_incomplete(result))
             weaker = row[channel] = cell
             if is_interrupt(result.stopped):

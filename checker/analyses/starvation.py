@@ -41,6 +41,7 @@ from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, Stop, UsageError
 from precede.checker.support.formats.starvation import SILENCE
 from precede.checker.support.progress import Progress
+from precede.checker.support.verdicts import Verdict
 from precede.models import Message, Packet, Signal, State, Step
 
 
@@ -475,7 +476,7 @@ class SilenceReport(JobResult):
             model=problem.calls.loaded.name,
             readings=problem.calls.loaded.readings,
             bounds=problem.bounds.as_json(),
-            verdict="violated" if found.is_endless else "incomplete" if found.stopped else "holds",
+            verdict=Verdict.VIOLATED if found.is_endless else Verdict.INCOMPLETE if found.stopped else Verdict.HOLDS,
             complete=found.stopped is None,
             stopped=found.stopped,
             exit_code=self.exit_code,

@@ -47,6 +47,7 @@ from precede.checker.support.options import (
 from precede.checker.support.portable import use_workers
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, text_callback
 from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 from .limit_options import LimitOptions
 from .results import Checked, save_trace
@@ -408,7 +409,7 @@ def _search_within_bounds(options: CheckOptions, problem: Problem, progress: Pro
             outcome = replace(outcome, result=replace(outcome.result, notes=(*outcome.result.notes, note)))
         if (program := as_program(problem.calls.model)) is not None:
             _ = outcome.trace  # recording it may need the copy
-            if outcome.result.completed is not None and outcome.result.verdict != "violated":
+            if outcome.result.completed is not None and outcome.result.verdict != Verdict.VIOLATED:
                 program.answers.recheck_determinism()
         return outcome
 

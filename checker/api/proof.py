@@ -18,6 +18,7 @@ from precede.checker.support.options import (
     validate,
 )
 from precede.checker.support.progress import ProgressLine, text_callback
+from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 from .limit_options import LimitOptions
 from .results import Checked, save_trace
@@ -121,7 +122,7 @@ class Theorem(Checked):
     @property
     def proved(self) -> bool:
         """Whether every property is proved for any number of processes and messages."""
-        return self.verdict == "proved"
+        return self.verdict == Verdict.PROVED
 
     holds = proved
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, TypedDict
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.result import Result
 from precede.checker.support.stop_reason import StopReason, reason_of
+from precede.checker.support.verdicts import Verdict
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
@@ -106,7 +107,7 @@ class Checked(str):
     @property
     def holds(self) -> bool:
         """Whether the whole bound was explored, there was something to check, and nothing is violated."""
-        return self.verdict == "holds"
+        return self.verdict == Verdict.HOLDS
 
     @property
     def verdict(self) -> str:

@@ -133,8 +133,9 @@ MAX_MODEL_RETRIES = 30_000
 
 
 def compute_costs(analysis: Analysis, compiled: bool = False) -> dict[str, Any]:
-    """Return each algorithm's copies and the total, mean and maximum units and bytes; None if the log is too large.
+    """Return each algorithm's copies and the total, mean and maximum units and bytes.
 
+    An algorithm has None if the log is too large for it, and the result is empty if the log could not be analysed.
     `compiled` selects the compiled algorithms even where the Python models would be fast enough.
     """
     execution, paired, order = analysis.execution, analysis.paired, analysis.order

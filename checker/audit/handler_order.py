@@ -483,7 +483,18 @@ class Handlers:
         return check
 
     def _compare_replicas(self, check: OrderCheck, events: Array, lane: Array) -> None:
-        """Add the findings on the lanes that have several processes, and all their ordered pairs."""
+        """Add the findings on the lanes that have several processes, and all their ordered pairs.
+
+        Each handler is compared with the handlers of its causal predecessors at other replicas, by clocks that may
+        differ by `skew`:
+
+        - early: a predecessor starts after this handler has ended, by more than the skew;
+        - in order: this handler starts after all predecessors have ended, by at least the skew;
+        - a race: two handlers overlap by more than the skew;
+        - undecided: all else.
+
+        `found` and `last` have one row for each handler with such a predecessor, in the same order.
+        """
         start, end, skew, process = self.start, self.end, self.skew, self.execution.process
         lanes = self._lanes(events, lane)
         # A handler is early if its predecessor at another replica that starts last does so after its own end.

@@ -26,6 +26,7 @@ from precede.checker.support.files import write_text
 from precede.checker.support.formats import DEMO
 from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.verdicts import Verdict
 from precede.checker.tlc import compare_results, run_tlc
 from precede.checker.tlc.report import format_comparison
 
@@ -76,7 +77,7 @@ def run_demo(folder: Path, print_line: Printer, progress: ProgressLine) -> tuple
     print_line(f"\n3. For a second opinion, the model checker TLC explores a TLA+ specification of {TLC_MODEL}.")
     print_line("It must find the same verdict and the same number of states.\n")
     document = DEMO.document(checked=[r.as_json() for r in results], broken=broken.as_json(), comparison=None)
-    as_claimed = all(r.verdict == "holds" for r in results) and broken.verdict == "violated"
+    as_claimed = all(r.verdict == Verdict.HOLDS for r in results) and broken.verdict == Verdict.VIOLATED
     try:
         with fast_java_startup():
             our_result, tlc_result = cross_check_with_tlc(progress)

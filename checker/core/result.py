@@ -11,11 +11,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
+from precede.checker.support.errors import ModelError
 from precede.checker.support.formats import RESULT
 from precede.checker.support.hooks import html_renderers
 from precede.checker.support.progress import counted
 from precede.checker.support.stop_reason import StopReason, reason_of
+from precede.checker.support.verdicts import Verdict, combine_verdicts, verdict_exit_code, violation_exit_code
 from .bounds import Bounds
 from .causal_past import MessageId
 from .departures import describe_departures
@@ -259,17 +260,9 @@ class Result:
         return describe_departures(self.model, self.readings)
 
     @property
-    def verdict(self) -> str:
-        """The overall verdict. A violation beats "incomplete"; "holds" requires that the whole bound was explored.
-
-        Properties that are not applicable are ignored; if there are no others, the verdict is "not applicable".
-        """
-        verdicts = {p.verdict for p in self.properties} - {"not applicable"}
-        if "violated" in verdicts:
-            return "violated"
-        if not verdicts:
-            return "not applicable"
-        return "holds" if self.complete and "incomplete" not in verdicts else "incomplete"
+    def verdict(self) -> Verdict:
+        """The overall verdict, from those on the properties (`combine_verdicts`)."""
+        return combine_verdicts((p.verdict for p in self.properties), self.complete)
 
     @property
     def stop_reason(self) -> StopReason | None:
@@ -279,15 +272,11 @@ class Result:
     @property
     def exit_code(self) -> int:
         """The exit code, as in TLC: 12 (safety) before 11 (stuck) before 13 (cycle); then 3 (incomplete) or 0."""
-        violated = {p.name: p for p in self.properties if p.verdict == "violated"}
-        if self.program is not None and "NoFailure" in violated:
+        violated = [p for p in self.properties if p.verdict == Verdict.VIOLATED]
+        if self.program is not None and any(p.name == "NoFailure" for p in violated):
             return ModelError.exit_code
-        if violated.keys() - {"Delivery"}:
-            return VIOLATED
-        if violated:
-            counterexample = violated["Delivery"].witness
-            return UNFAIR_CYCLE if counterexample and counterexample.loop is not None else STUCK
-        return HOLDS if self.verdict == "holds" else INCOMPLETE
+        codes = (violation_exit_code(p.name, p.witness is not None and p.witness.loop is not None) for p in violated)
+        return verdict_exit_code(self.verdict, codes)
 
     def _repr_html_(self) -> str:
         """Render the verdicts and the first counterexample in a notebook."""

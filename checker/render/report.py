@@ -17,6 +17,7 @@ from precede.checker.core.bounds import Bounds, ReplicaBounds, describe_send_ato
 from precede.checker.core.departures import credit_title, qualify_title, readings_suffix
 from precede.checker.core.result import Detail, LabelCount, PropertyResult, Result
 from precede.checker.support.progress import format_bytes, join_with_and
+from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 
 CHANNEL_TEXT = {
@@ -174,15 +175,15 @@ def _describe_runs(result: Result) -> str:
 def format_verdict(result: Result) -> str:
     """Format the verdict as one sentence, with its bound and its assumptions."""
     runs = _describe_runs(result)
-    if result.verdict == "holds" and isinstance(result.bounds, ReplicaBounds):
+    if result.verdict == Verdict.HOLDS and isinstance(result.bounds, ReplicaBounds):
         is_checked = any(p.name == "Convergence" for p in result.properties)
         return f"holds for all runs of {runs}{'' if is_checked else '; Convergence was not checked'}"
-    if result.verdict == "holds":
+    if result.verdict == Verdict.HOLDS:
         return f"holds for all runs of {runs}{unchecked_order_suffix(p.name for p in result.properties)}"
-    if result.verdict == "violated":
-        names = [p.name for p in result.properties if p.verdict == "violated"]
+    if result.verdict == Verdict.VIOLATED:
+        names = [p.name for p in result.properties if p.verdict == Verdict.VIOLATED]
         return f"violated: {', '.join(names)}; in runs of {runs}"
-    if result.verdict == "not applicable":
+    if result.verdict == Verdict.NOT_APPLICABLE:
         return f"not applicable: no property of the model could be checked in runs of {runs}"
     if result.complete and any(p.empty for p in result.properties):
         return f"incomplete: {explain_incomplete(result)}; in runs of {runs}"
@@ -194,7 +195,7 @@ def format_completed(completed: Result) -> str:
     wordings = {"holds": ("holds", "hold"), "violated": ("is violated", "are violated")}
     names: dict[tuple[str, str], list[str]] = {}
     for p in completed.properties:
-        other = ("is left open", "are left open") if p.verdict == "incomplete" and not p.empty else None
+        other = ("is left open", "are left open") if p.verdict == Verdict.INCOMPLETE and not p.empty else None
         wording = wordings.get(p.verdict) or other or ("has nothing to check", "have nothing to check")
         names.setdefault(wording, []).append(p.name)
     verdicts = "; ".join(
@@ -209,7 +210,7 @@ def explain_incomplete(result: Result) -> str:
     vacuous = [p for p in result.properties if p.empty]
     if vacuous and not result.stopped:
         return vacuous[0].note
-    undecided = [p.name for p in result.properties if p.verdict == "incomplete"]
+    undecided = [p.name for p in result.properties if p.verdict == Verdict.INCOMPLETE]
     return result.stopped or f"{', '.join(undecided)} left open"
 
 
@@ -240,7 +241,7 @@ def result_lines(
     verdict += warning_lines(warnings)
     verdict += [Text(f"reading: {notice}") for notice in result.departures]
     summary = [Text(), *property_lines(result.properties, counterexample_heading(result))]
-    if result.verdict == "violated" and not result.complete:
+    if result.verdict == Verdict.VIOLATED and not result.complete:
         ending = "the search ended early: " if result.stopped else ""
         summary.append(Text(f"{ending}{explain_incomplete(result)}"))
     summary += [Text(), *(count_lines(result) if verbose else coverage_lines(result))]

@@ -182,7 +182,8 @@ class Schedule(NamedTuple):
 def generate_schedule(load: Workload) -> Schedule:
     """Generate a schedule in which sends continue until every process has received its warm-up and measured copies.
 
-    Each process draws from its own random streams, so a shorter run is a prefix of a longer one.
+    Each process draws from its own random streams, so a shorter run is a prefix of a longer one. The exception is
+    `destinations="binomial"`, which draws again for empty sets after all sends.
     """
     copies_each = load.warmup + load.measured
     sends = copies_each / _mean_destination_count(load)

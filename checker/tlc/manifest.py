@@ -19,6 +19,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.support.errors import SpecificationError
+from precede.checker.support.verdicts import Verdict
 from .configuration import NO_DEADLOCK_CHECK, format_configuration, select_invariants
 
 SIZES = ("small", "large", "fails")
@@ -81,7 +82,7 @@ class ManifestEntry:
     @property
     def expectation(self) -> str:
         """The expected result in words. TLC counts the initial state as generated, and the depth in states."""
-        if self.verdict == "violated":
+        if self.verdict == Verdict.VIOLATED:
             return f"{self.violated} is violated; a shortest counterexample has {self.length} steps"
         return (
             f"no error; {self.states:,} distinct states, {self.transitions:,} transitions (states generated less one), "

@@ -142,7 +142,7 @@ class KS(Algorithm):
         return Entries(has, D)
 
     def purged(self, messages: Messages, L: Entries, step: int) -> Entries:
-        """Return L after PURGE_NULL_ENTRIES, which drops empty entries. `step` may be the newest message."""
+        """Return L after PURGE_NULL_ENTRIES, which drops empty entries. `step` is not needed for that."""
         letter = self.readings["KS-10"]  # b: drop all empty entries; c: none; otherwise all but each sender's newest
         if letter == "c":
             return L

@@ -127,6 +127,7 @@ def lemma_6(steps: Steps) -> Iterable[Condition]:
     snd, rcv = INDUCTION.actions(S, steps)
     in_log = Implies(S.pasts.past(j, m), stored(S, j, m, d))
     dropped = Or(Not(stored(snd.after, j, m, d)), And(dest(M, e), Not(carried(snd.after, M, e, m, d))))
+    # A send has only the edge from LOG coming in, so this case is immediate from the hypothesis `in_log`.
     yield Condition("L6: SND", (*HYPOTHESES, snd.guard, S.pasts.past(j, m), in_log, dropped), stored(S, j, m, d))
     on_copy = Implies(hb(m, M), carried(S, M, j, m, d))
     known = And(Or(S.pasts.past(j, m), m == M, hb(m, M)), dest(m, d), Not(And(m == M, d == j)))
