@@ -85,6 +85,12 @@ def test_an_exported_program_runs_without_a_warning():
     assert (process.returncode, process.stderr) == (0, "") and "4 receive 2.1 at 3" in process.stdout
 
 
+@pytest.mark.slow(
+    "90b4871-silence.json-check cykas --silence 2",
+    "f77ba0f7-silence.json-check cykas --silence 2",
+    "f77ba0f7-theorem.json-prove bss",
+    "90b4871-theorem.json-prove bss",
+)
 @pytest.mark.parametrize(
     ("file", "command"),
     [

@@ -25,6 +25,7 @@ def snapshot(spark):
     return views, spark.conf.getAll, active, spark.sparkContext.pythonExec, signal.getsignal(signal.SIGINT)
 
 
+@pytest.mark.external
 def test_a_query_leaves_the_views_and_settings_of_the_session(spark):
     spark.range(3).createOrReplaceTempView("states")
     before = snapshot(spark)

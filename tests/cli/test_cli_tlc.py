@@ -109,6 +109,7 @@ def test_missing_java_is_a_one_line_error(capsys, without_java):
     assert out == "" and err.startswith("precede: no Java was found") and err.count("\n") == 1
 
 
+@pytest.mark.slow
 def test_without_java_the_demo_does_the_rest_and_says_so(capsys, tmp_path, without_java):
     assert run(["demo", "--into", str(tmp_path)]) == 0
     out = capsys.readouterr().out

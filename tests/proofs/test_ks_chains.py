@@ -233,6 +233,7 @@ def test_a_condition_needs_its_hypothesis(name, left_out):
     assert not are_all_proved([drop_hypotheses(condition_of(name), left_out)])
 
 
+@pytest.mark.slow
 def test_the_proof_needs_the_delivery_guard_of_the_link():
     guard = next(f for name, f in ks_chains.script_facts(ks_chains.S) if name.startswith("y delivers the link when"))
     assert not are_all_proved([drop_hypotheses(condition_of("T8: what y must know"), guard)])

@@ -238,6 +238,7 @@ def test_delivery_stays_open_if_a_call_did_not_return(monkeypatch):
     assert found.exit_code == 3 and "a call did not return in a long run" in str(found)
 
 
+@pytest.mark.slow
 def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
     """The induction is patched to prove everything. The long runs must still find the violation."""
     monkeypatch.setattr(

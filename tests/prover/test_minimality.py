@@ -68,6 +68,7 @@ def test_every_state_and_copy_of_ks_has_the_unique_smallest_sufficient_set():
     assert max(ks.lengths) == 4
 
 
+@pytest.mark.slow
 def test_every_algorithm_needs_each_fact_of_a_state():
     assert minimality_result().indistinguishable == {"states": 258, "copies": 42}
 
@@ -93,6 +94,7 @@ def test_the_other_optimal_algorithms_are_minimal(model):
     assert minimality_result(model).verdict == "holds" and minimality_result(model).needed == minimality_result().needed
 
 
+@pytest.mark.slow
 def test_a_missing_fact_is_found_with_a_continuation_that_goes_wrong():
     broken = minimality_result("ks", "KS-6c")
     assert (broken.verdict, broken.exit_code, list(broken.wrong)) == ("violated", 12, ["missing"])

@@ -68,6 +68,7 @@ def test_a_violation_beyond_the_bound_is_found_in_the_random_runs(prove):
     assert prove("Five")["exit_code"] == 12
 
 
+@pytest.mark.slow("Crash-CausalOrder-the assertion holds")
 @pytest.mark.parametrize(("model", "name", "reason"), [
     ("Crash", "CausalOrder", "the assertion holds"),
     pytest.param("Fifty", "CausalOrder", "waits as long as causal order demands", marks=sweep),

@@ -46,6 +46,7 @@ def test_chains_of_two_are_proved_without_causal_order():
     assert prove("chains-two").verdict == "violated"
 
 
+@pytest.mark.slow
 def test_an_order_that_the_user_states_is_proved():
     found = prove(own.Numbered, sends=2, seeds=1, property=[own.in_fifo_order, "Delivery"])
     assert found.proved and "state[1][k] is the count of messages of k delivered here" in str(found), found

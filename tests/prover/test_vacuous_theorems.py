@@ -40,6 +40,7 @@ class Window(Model):
         return Step(used, (), (p.message,))
 
 
+@pytest.mark.slow("1")
 @pytest.mark.parametrize("sends", [1, pytest.param(3, marks=pytest.mark.slow)])
 def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
     theorem = prove(NO_ACKS, sends=sends, seeds=1)

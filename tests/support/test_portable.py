@@ -53,6 +53,7 @@ SLOW_COMMANDS = [
 ]
 
 
+@pytest.mark.slow("macOS-quick")
 @pytest.mark.parametrize(
     "commands", [COMMANDS, pytest.param(SLOW_COMMANDS, marks=pytest.mark.slow)], ids=["quick", "more"]
 )

@@ -22,6 +22,7 @@ CASES = Path(__file__).parents[1] / "cases" / "tla"
 sweep = pytest.mark.external
 
 
+@pytest.mark.external("Two.tla --property Small-3-the initial state; if you mean every state, it is violated")
 @needs_java
 @pytest.mark.parametrize(
     ("arguments", "code", "words"),

@@ -46,6 +46,7 @@ def test_the_policy_allows_just_this_script_and_this_style_and_no_request(tmp_pa
     assert set(re.findall(r"https?://[^\s\"'`)]+", text)) <= {"http://www.w3.org/2000/svg"}
 
 
+@pytest.mark.slow("100")
 @pytest.mark.parametrize("ahead", [100, pytest.param(40_000, marks=pytest.mark.slow)])
 def test_a_page_of_200_events_is_smaller_than_a_megabyte(ahead):
     """`ahead` limits the number of states that the page precomputes for alternative steps."""

@@ -70,6 +70,7 @@ def test_the_reference_imports_no_engine() -> None:
     assert "bounds" in parts and not parts & {"model_calls", "semantics", "search", "identity", "scenario"}
 
 
+@pytest.mark.fuzz("16", "213", "3", "1", "29", "8")
 @pytest.mark.parametrize("seed", SEEDS)
 def test_all_engines_agree_with_the_reference(seed: int) -> None:
     tally: Counter[str] = Counter()

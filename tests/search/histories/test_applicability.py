@@ -80,6 +80,7 @@ def test_histories_alone_leave_delivery_open_where_it_does_not_follow() -> None:
     assert result.exit_code == INCOMPLETE
 
 
+@pytest.mark.slow
 def test_a_limit_makes_the_result_incomplete() -> None:
     bounds = Bounds(3, 6)
     result = explore_histories(calls_of("ks", bounds), bounds, ("CausalOrder",), limits=Limits(states=2000))
