@@ -151,6 +151,12 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
         lines.append(f"       arrived and not delivered: {_format_copies(step.held, names)}")
     if step.waiting:
         lines.append(f"       waiting: {format_waiting(step.waiting, names)}")
+    return lines + _new_state_lines(trace, number, step, only_changes)
+
+
+def _new_state_lines(trace: Trace, number: int, step: TraceStep, only_changes: bool) -> list[str]:
+    """Format the states to which step `number` leads, in full or as their changes."""
+    names, lines = trace.names, list[str]()
     for state in step.states:
         title = f"       {names.process(state.process)}" if len(step.states) > 1 else ""
         if state.down:

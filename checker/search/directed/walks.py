@@ -201,7 +201,10 @@ class Walk:
         dests = draw_destinations(self._bounds, process, self._biases, self._rng)
         if not dests:
             return False
-        alternative = self._rng.choice(self.run.send_alternatives(process, dests) or [0])
+        # No run makes a call beyond the bound, so the model must not see one.
+        may_send = self.run.locals[process].sent < self._bounds.per_process
+        alternatives = self.run.send_alternatives(process, dests) if may_send else ()
+        alternative = self._rng.choice(alternatives or [0])
         return self._try_event(SendEvent(process, dests, alternative))
 
     def _try_receive(self, late: bool) -> bool:

@@ -92,9 +92,10 @@ def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
     [
         (compare_engines, resending_problem(6, 2, "unicast", **EVERY_FAULT)),
         (compare_strict, draw_problem(5)),
+        (compare_strict, Problem(Direct(0, ()), Bounds(2, 2, 1, "unicast"), None, False)),
         (compare_failing, draw_problem(2)),
     ],
-    ids=["four faults", "strict", "failing"],
+    ids=["four faults", "strict", "strict with one send of each process", "failing"],
 )
 def test_all_engines_agree_with_the_reference_on_faults_and_exceptions(compare: Any, problem: Problem) -> None:
     tally: Counter[str] = Counter()
