@@ -395,7 +395,7 @@ def _keep_only(analysis: Analysis, handlers: Handlers, chosen: Array) -> None:
     """Turn the attempts that do not count into local events, and report the faults that repetition does not explain."""
     execution, fault = handlers.execution, handlers.paired.fault.copy()
     fault[handlers.attempts] = 0
-    dropped = np.setdiff1d(handlers.attempts, chosen)
+    dropped = handlers.attempts[~np.isin(handlers.attempts, chosen, kind="table")]
     if len(dropped):
         fault[fault == message_pairs.RECEIVED_TWICE] = 0
         kind = execution.kind.copy()

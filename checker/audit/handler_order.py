@@ -16,6 +16,8 @@ Every check has the same shape:
 - `Lanes.find_latest` (see `ordered_pairs`) gives each delivery the causal predecessor in its lane that was handled
   last. The delivery is early if that one came after it. `_pairs` turns the answer into `Pairs`.
 
+On Spark, DataFrame operations have already checked each key, and only those that failed are compared (see `streaks`).
+
 `EVENTS` is the table of parsed log lines (see `tables`). A *span* is a timed operation of a distributed trace, a
 *batch* is a set of messages sent or handled at once, and a *call* is a remote call, which carries causality but is not
 checked.
@@ -38,6 +40,7 @@ from .message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
 from .ordered_pairs import Lanes, build_flow, combine
 from .readers.fields import is_partition
 from .readers.times import units_per_second
+from .streaks import is_one_streak, read_streaks
 from .tables import DELIVER, OTHER, RECEIVE, UNHANDLED, UNMATCHED
 
 
@@ -143,6 +146,8 @@ class Handlers:
         self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
         self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))
         self.contradiction = self._find_contradiction(attempts)
+        is_as_logged = (self.start == execution.time) & (self.position == paired.position)
+        self.streak = read_streaks(execution, table, paired, self.flow, is_as_logged)
 
     def _find_intervals(self, attempts: Array) -> tuple[Array, Array]:
         """Return when each event starts and ends. With --order lines, a line of a single file may stand for a time."""
@@ -452,9 +457,25 @@ class Handlers:
         return np.concatenate(messages), np.concatenate(lanes)
 
     def _compare(self, events: Array, lane: Array) -> OrderCheck:
-        """Compare the handlers in each lane: by position within a process, and by the clocks between processes."""
-        process = self.execution.process[events]
+        """Compare the handlers in each lane. In the lanes that Spark has found in order, only count the pairs."""
         lane = np.unique(lane, return_inverse=True)[1]
+        if self.streak is None:
+            return self._compare_handlers(events, lane)
+        process = self.execution.process[events]
+        is_shared, is_in_order = _has_several_processes(lane, process), is_one_streak(lane, self.streak[events])
+        if self.skew:  # a streak may have gaps that are too short to decide between replicas
+            is_in_order &= ~is_shared
+        check = self._compare_handlers(events[~is_in_order], lane[~is_in_order])
+        # With the processes as owners, a predecessor is returned only if another replica handled it.
+        events, lane, process = events[is_in_order], lane[is_in_order], process[is_in_order]
+        at_other_replica, pairs = self._lanes(events, lane).find_latest(np.zeros(len(events)), process)
+        check.pairs += pairs
+        check.uses_clocks |= bool((at_other_replica >= 0).any())
+        return check
+
+    def _compare_handlers(self, events: Array, lane: Array) -> OrderCheck:
+        """Compare by position within a process, and by the clocks between processes. Lanes are numbered from 0."""
+        process = self.execution.process[events]
         is_shared = _has_several_processes(lane, process)
         local_lane = combine(lane, process) if is_shared.any() else lane
         latest, pairs = self._lanes(events, local_lane).find_latest(self.position[events])

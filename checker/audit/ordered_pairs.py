@@ -74,9 +74,9 @@ class Lanes:
         # An entry that is alone in its lane has no predecessor, and is nobody's.
         entries = np.flatnonzero(np.bincount(lane)[lane] > 1) if len(lane) else np.zeros(0, np.int64)
         # Two sorts by a single integer key are faster than one `np.lexsort` by lane, sender and number.
-        rank = np.empty(len(flow.sender), np.int64)
-        rank[np.argsort(flow.sender.astype(np.int64) << 32 | flow.number)] = np.arange(len(rank))
-        self.entries = entries[np.argsort(lane[entries].astype(np.int64) * len(rank) + rank[message[entries]])]
+        sends = flow.sender[message[entries]].astype(np.int64) << 32 | flow.number[message[entries]]
+        entries = entries[np.argsort(sends, kind="stable")]
+        self.entries = entries[np.argsort(lane[entries].astype(np.int64) * len(entries) + np.arange(len(entries)))]
         self.message = message[self.entries].astype(np.int32)
         self.runs = _find_runs(lane[self.entries], flow.sender[self.message])
 

@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import random
 import shutil
 from pathlib import Path
 
@@ -13,10 +14,13 @@ from pyarrow import parquet
 
 import precede
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
-from precede.checker.audit.on_spark import job, numbering, reading, span_groups, splits
+from precede.checker.audit.on_spark import job, key_windows, numbering, reading, span_groups, splits
+from precede.checker.audit.streaks import STREAK
+from precede.checker.audit.tables import DELIVER, EVENTS, OTHER, RECEIVE, SEND
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from tests.common.fixtures.random_logs import random_spans
+from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
 from tests.common.oracles.keyed_reference import random_keyed_run, to_ndjson
+from tests.common.oracles.streak_reference import list_streaks
 from tests.common.support.audit_comparison import assert_same
 
 pytestmark = pytest.mark.external
@@ -74,6 +78,33 @@ def test_causality_through_another_key_is_kept(spark, tmp_path, numbered):
     assert set(execution["keys"]["early"]) == planted and len(planted) == 100
     assert [link["message"].split()[0] for link in execution["causal_pair"]["chain"]] == ["payments"]
     assert numbered == [set(numbering.COLUMNS)]
+
+
+def test_the_windows_give_the_streaks_of_the_oracle(spark):
+    rng = random.Random(0)
+
+    def sometimes(value):
+        return value if rng.random() < 0.1 else None
+
+    rows = []
+    for number in range(3000):
+        message, time = number // 3 - rng.choice([0] * 9 + [20]), number + rng.choice([0.0, 0.0, 0.0, -30.0])
+        kind = rng.choice([DELIVER] * 8 + [RECEIVE, OTHER, SEND]) if number % 3 else SEND
+        row = {"execution": "run", "process": rng.choice(["mail-1", "mail-2", "billing"]), "kind": kind, "time": time}
+        row |= {"message": f"m{message}", "key": rng.choice([None, f"k{message % 7}"]), "end": sometimes(time + 21)}
+        rows.append(row | {"earliest_time": sometimes(time - 21), "latest_end": sometimes(time + 42)})
+    table = pa.Table.from_pylist(rows, EVENTS)
+    events = spark.createDataFrame(table.append_column("serial", pa.array(range(len(rows)))))
+    streaks = key_windows.mark_streaks(events).toArrow().sort_by("serial")[STREAK].to_pylist()
+    assert streaks == list_streaks(table.to_pylist(), lambda row: (row["process"][:4], row["kind"]))
+    assert sum(streak not in (None, index) for index, streak in enumerate(streaks)) > 300
+
+
+def test_random_runs_with_wrong_clocks(spark, tmp_path):
+    runs = {f"{seed:03}": with_wrong_clocks(random_keyed_run(seed, 6), random.Random(seed)) for seed in range(150)}
+    (tmp_path / "log.ndjson").write_text(to_ndjson(one | {"run": run} for run in runs for one in runs[run]))
+    report = assert_same(tmp_path / "log.ndjson", spark, key="key", order="lines")
+    assert {one["verdict"] for one in report["executions"]} >= {"causal", "none", "race", "incomplete"}
 
 
 def build_overtaking(first="create", second="cancel", keys=("a", "a"), topic="orders"):

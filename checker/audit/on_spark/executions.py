@@ -1,7 +1,8 @@
 """Check the order of each execution in a task of its own, with the code of a local audit.
 
 Causality passes through all keys and processes of an execution, so one task must see all its events. Those of a large
-execution arrive with numbers in place of their strings (see `numbering`), and the driver gets only the results.
+execution arrive with numbers in place of their strings (see `numbering`), and with their keys already checked by
+DataFrame operations (see `key_windows`). The driver gets only the results.
 `docs/reference/spark.md` states the memory for each event.
 """
 
@@ -13,9 +14,11 @@ from typing import TYPE_CHECKING, Any
 import pyarrow as pa
 
 from ..execution_audit import LONG_LOG_EVENTS, AuditOptions, audit
+from ..streaks import STREAK
 from ..tables import EVENTS, PARTS
-from .frames import collect_rows, create_frame, map_events, split_by
-from .numbering import Numbering, StandIns
+from .frames import Caches, collect_rows, create_frame, map_events, split_by
+from .key_windows import mark_streaks
+from .numbering import Numbering, StandIns, is_large
 from .reading import Context
 
 if TYPE_CHECKING:
@@ -34,21 +37,22 @@ def audit_executions(
     context: Context, events: DataFrame, numbering: Numbering, options: AuditOptions, done: set[str]
 ) -> Iterator[list[dict[str, Any]]]:
     """Audit the executions not in `done`, given all numbered `EVENTS`, and yield batches of `PARTS` rows."""
+    from pyspark.sql import functions as F
+
     counts = {row["execution"]: row["count"] for row in collect_rows(events.groupBy("execution").count())}
     pending = sorted((name, count) for name, count in counts.items() if name not in done)
     finished = len(counts) - len(pending)
+    events = events.withColumn("serial", F.monotonically_increasing_id())  # one line may have several events
     options = options._replace(is_long=sum(counts.values()) > LONG_LOG_EVENTS)
     for names in _batch_executions(pending):
         size = sum(counts[name] for name in names)
         context.progress(f"{finished:,} of {len(counts):,} executions, now {len(names):,} with {size:,} events")
         tasks = min(len(names), 2 + max(size // TASK_EVENTS, len(names) // TASK_EXECUTIONS))
-        rows = _audit_batch(events, names, tasks, options, known={})
-        if shown := {row["execution"]: numbers for row in rows if (numbers := row["shown"])}:
-            context.progress("Spark looks up the names that the report shows")
-            strings = numbering.look_up(set().union(*shown.values()))
-            known = {name: {number: strings[number] for number in numbers} for name, numbers in shown.items()}
-            rows = [row for row in rows if row["execution"] not in shown]
-            rows += _audit_batch(events, list(shown), tasks, options, known)
+        with Caches() as caches:
+            batch = _select_executions(events, names)
+            if options.rules.key and is_large(max(counts[name] for name in names)):
+                batch = caches.keep(mark_streaks(batch))
+            rows = _audit_with_names(context, batch, tasks, numbering, options)
         yield [{name: row[name] for name in PARTS.names} for row in sorted(rows, key=lambda row: row["execution"])]
         finished += len(names)
 
@@ -67,10 +71,30 @@ def _batch_executions(pending: Sequence[tuple[str, int]]) -> Iterator[list[str]]
         yield names
 
 
-def _audit_batch(
-    events: DataFrame, names: list[str], tasks: int, options: AuditOptions, known: Mapping[str, Mapping[int, str]]
+def _select_executions(events: DataFrame, names: list[str]) -> DataFrame:
+    chosen = create_frame(events.sparkSession, pa.table({"execution": pa.array(names, pa.string())}))
+    return events.join(chosen.hint("broadcast"), "execution", "left_semi")
+
+
+def _audit_with_names(
+    context: Context, events: DataFrame, tasks: int, numbering: Numbering, options: AuditOptions
 ) -> list[dict[str, Any]]:
-    """Return the `RESULTS` of some executions. `known` has the strings of some numbers in each."""
+    """Return the `RESULTS` of some executions. Those whose result shows a number are audited again with its string."""
+    rows = _audit_batch(events, tasks, options, known={})
+    shown = {row["execution"]: numbers for row in rows if (numbers := row["shown"])}
+    if not shown:
+        return rows
+    context.progress("Spark looks up the names that the report shows")
+    strings = numbering.look_up(set().union(*shown.values()))
+    known = {name: {number: strings[number] for number in numbers} for name, numbers in shown.items()}
+    repeated = _audit_batch(_select_executions(events, list(shown)), tasks, options, known)
+    return [row for row in rows if row["execution"] not in shown] + repeated
+
+
+def _audit_batch(
+    events: DataFrame, tasks: int, options: AuditOptions, known: Mapping[str, Mapping[int, str]]
+) -> list[dict[str, Any]]:
+    """Return the `RESULTS` of the executions in `events`. `known` has the strings of some numbers in each."""
     from pyspark.sql import functions as F
 
     def audit_each(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.Table]:
@@ -81,10 +105,8 @@ def _audit_batch(
             row = audit(name, table, options)
             yield pa.Table.from_pylist([row | {"shown": stand_ins.find_shown(row)}], RESULTS)
 
-    chosen = create_frame(events.sparkSession, pa.table({"execution": pa.array(names, pa.string())}))
-    serial = events.withColumn("serial", F.monotonically_increasing_id())  # one line may have several events
-    found = serial.join(chosen.hint("broadcast"), "execution", "left_semi").repartition(tasks, "execution")
     # The analysis puts the events of spans in their `sequence`. Spark can do that on disk, and without a second copy.
     order = ("execution", F.asc_nulls_last("sequence"), "file", "line", "serial")
-    ordered = found.sortWithinPartitions(*order).select(*EVENTS.names)
+    columns = [*EVENTS.names, STREAK] if STREAK in events.columns else EVENTS.names
+    ordered = events.repartition(tasks, "execution").sortWithinPartitions(*order).select(*columns)
     return collect_rows(map_events(ordered, audit_each, RESULTS))

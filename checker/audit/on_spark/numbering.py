@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from pyspark.sql import Column, DataFrame
 
 MIN_EVENTS = 250_000
-"""Smaller executions keep their strings: they fit into a task anyway, and need not be checked twice."""
+"""Smaller executions go to their task as they are: they fit into it anyway, and it takes a second or two."""
 COLUMNS = ("message", "key", "name", "text", "trace")
 COUNTER = r"(^|#)\p{N}+$"
 """Matches the ids that `message_ids` and `retries` may take for counters."""
@@ -67,6 +67,11 @@ class Numbering:
         return {row["number"]: row["string"] for row in collect_rows(found.distinct())}
 
 
+def is_large(events: int) -> bool:
+    """Return whether an execution has so many events that Spark should relieve its task."""
+    return events >= MIN_EVENTS
+
+
 def choose_numbering(frames: Sequence[DataFrame], options: AuditOptions) -> Numbering:
     """Return which columns of some cached `EVENTS` or drafts can be numbers without a change of the result."""
     from pyspark.sql import functions as F
@@ -81,7 +86,7 @@ def choose_numbering(frames: Sequence[DataFrame], options: AuditOptions) -> Numb
         F.bool_or(F.col("message").rlike(COUNTER)).alias("has_counters"),
     )
     [facts] = collect_rows(executions.agg(*(F.max(name).alias(name) for name in executions.columns[1:])))
-    if (facts["events"] or 0) < MIN_EVENTS:
+    if not is_large(facts["events"] or 0):
         return Numbering()
     kept = _find_conflicts(rows)
     if facts["has_clocks"] or "message" in kept:  # ids may be read from texts; a draft's name may become a text
@@ -144,7 +149,7 @@ class StandIns:
         self.numbers = np.zeros(0, np.int64)  # of the stand-ins, from `first` on
 
     def insert(self, table: pa.Table) -> pa.Table:
-        """Return the `EVENTS` of a table in which some columns may be numbers."""
+        """Return the `EVENTS` of a table in which some columns may be numbers. Further columns are kept."""
         for name in (name for name in COLUMNS if table[name].type == pa.int64()):
             numbers, indices = dictionary_encode(table[name])
             serials = pa.array(self.first + len(self.numbers) + np.arange(len(numbers))).cast(pa.string())
@@ -153,7 +158,9 @@ class StandIns:
             column = strings.take(pa.array(indices, mask=indices < 0))
             table = table.set_column(table.column_names.index(name), name, column)
             self.numbers = np.concatenate([self.numbers, numbers.to_numpy()])
-        return table.cast(EVENTS)
+        return table.cast(
+            pa.schema(EVENTS.field(one.name) if one.name in EVENTS.names else one for one in table.schema)
+        )
 
     def find_shown(self, row: Mapping[str, object]) -> list[int]:
         """Return the numbers whose strings a row of `PARTS` needs."""

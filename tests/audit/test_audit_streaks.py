@@ -1,0 +1,84 @@
+"""Keys that Spark finds in order are not compared again, and that changes no result, whatever the clocks say."""
+
+import random
+
+import pyarrow as pa
+import pytest
+
+import precede
+from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
+from precede.checker.audit import execution_audit, handler_order
+from precede.checker.audit.execution_analysis import analyse_execution
+from precede.checker.audit.streaks import STREAK
+from tests.common.fixtures.audit_logs import write_log
+from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
+from tests.common.oracles.keyed_reference import random_keyed_run, to_ndjson, to_otlp
+from tests.common.oracles.streak_reference import list_streaks
+from tests.common.support.audit_comparison import list_differences
+
+GUESSES = [lambda row: row["service"], lambda row: (row["process"], row["instance"]), lambda row: None]
+"""Who the consumer of a delivery is. The result must not depend on the guess."""
+
+
+def audit_with_streaks(log, guess, **options):
+    """Assert that streaks change no result. Return it, and how many deliveries the first comparison got."""
+    compared, compare = [], handler_order.Handlers._compare_handlers
+
+    def analyse(name, table, *others):
+        streaks = pa.array(list_streaks(table.to_pylist(), guess), pa.int64())
+        return analyse_execution(name, table.append_column(STREAK, streaks), *others)
+
+    def count(handlers, events, lane):
+        compared.append(len(events))
+        return compare(handlers, events, lane)
+
+    expected = precede.audit(log, **options).as_json()
+    with pytest.MonkeyPatch.context() as patches:
+        patches.setattr(execution_audit, "analyse_execution", analyse)
+        patches.setattr(handler_order.Handlers, "_compare_handlers", count)
+        assert list(list_differences(precede.audit(log, **options).as_json(), expected)) == []
+    return expected, compared[0]
+
+
+def test_a_clock_that_runs_behind_hides_no_overtaking(tmp_path):
+    """By the times of the sends, mail handles the invoice and the order in the right order."""
+    records = [
+        {"process": "shop", "event": "send", "id": "order", "key": "17", "time": 100},
+        {"process": "shop", "event": "send", "id": "payment", "key": "account", "time": 101},
+        {"process": "billing", "event": "deliver", "id": "payment", "time": 50},
+        {"process": "billing", "event": "send", "id": "invoice", "key": "17", "time": 51},
+        {"process": "mail", "event": "deliver", "id": "invoice", "time": 200},
+        {"process": "mail", "event": "deliver", "id": "order", "time": 201},
+    ]
+    report, _ = audit_with_streaks(write_log(tmp_path, to_ndjson(records)), GUESSES[0], key="key", order="lines")
+    assert report["executions"][0]["keys"]["early"] == ["17"]
+
+
+@pytest.mark.slow
+def test_only_the_keys_with_a_planted_violation_are_compared(tmp_path):
+    planted = write_spans(tmp_path / "spans.json", 1_000_000)
+    report, compared = audit_with_streaks(tmp_path / "spans.json", GUESSES[0], key=KEY_ATTRIBUTE)
+    assert (set(report["executions"][0]["keys"]["early"]), compared) == (planted, 2 * len(planted))
+
+
+@pytest.mark.fuzz
+@pytest.mark.parametrize("write", [to_ndjson, to_otlp])
+def test_random_runs_with_wrong_clocks(tmp_path, write):
+    codes, spared = set(), 0
+    for seed in range(200):
+        rng = random.Random(seed)
+        records = with_wrong_clocks(random_keyed_run(seed, rng.choice([3, 5, 10])), rng)
+        rules = {"attempt": rng.choice(["successful", "first", "last"]), "skew": rng.choice([0, 0, 12.5])}
+        order = {"order": rng.choice(["lines", "time", None])} if write is to_ndjson else {}
+        log = write_log(tmp_path, write(records))
+        report, compared = audit_with_streaks(log, rng.choice(GUESSES), key="key", **rules, **order)
+        codes.add(report["exit_code"])
+        spared += compared == 0 < report["executions"][0]["ordered_pairs"]
+    assert codes == {0, 3, 12} and spared >= 10
+
+
+@pytest.mark.fuzz
+def test_random_spans_with_batches_and_polls(tmp_path):
+    for seed in range(90):
+        log = write_log(tmp_path, "".join(random_spans(seed, 8 + seed % 20)))
+        audit_with_streaks(log, GUESSES[seed % 3], key="messaging.kafka.message.key")
