@@ -466,6 +466,8 @@ class Handlers:
         if self.skew:  # a streak may have gaps that are too short to decide between replicas
             is_in_order &= ~is_shared
         check = self._compare_handlers(events[~is_in_order], lane[~is_in_order])
+        if is_shared.any():  # `_compare_replicas` sorts all races, and the report takes the first as its example
+            check.races = join_pairs(check.races)
         # With the processes as owners, a predecessor is returned only if another replica handled it.
         events, lane, process = events[is_in_order], lane[is_in_order], process[is_in_order]
         at_other_replica, pairs = self._lanes(events, lane).find_latest(np.zeros(len(events)), process)

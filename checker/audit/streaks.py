@@ -43,7 +43,10 @@ def read_streaks(
     is_reliable[flow.event] = is_on_time
     is_reliable &= is_as_logged
     deliveries = flow.event[flow.is_send == 0]
-    deliveries = deliveries[is_reliable[deliveries] & is_reliable[paired.send[execution.message[deliveries]]]]
+    sends = paired.send[execution.message[deliveries]]
+    # Spark joins by the ids as logged. The audit may add a topic or a sender to them, and so match another send.
+    has_same_id = pc.fill_null(pc.equal(table["message"].take(deliveries), table["message"].take(sends)), False)
+    deliveries = deliveries[is_reliable[deliveries] & is_reliable[sends] & np.asarray(has_same_id)]
     streaks = np.full(execution.events, NO_STREAK)
     streaks[deliveries] = pc.fill_null(table[STREAK], NO_STREAK).to_numpy()[deliveries]
     return streaks

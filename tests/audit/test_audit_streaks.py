@@ -10,6 +10,7 @@ from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
 from precede.checker.audit import execution_audit, handler_order
 from precede.checker.audit.execution_analysis import analyse_execution
 from precede.checker.audit.streaks import STREAK
+from precede.checker.audit.tables import DELIVER, EVENTS, SEND
 from tests.common.fixtures.audit_logs import write_log
 from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
 from tests.common.oracles.keyed_reference import random_keyed_run, to_ndjson, to_otlp
@@ -52,6 +53,61 @@ def test_a_clock_that_runs_behind_hides_no_overtaking(tmp_path):
     ]
     report, _ = audit_with_streaks(write_log(tmp_path, to_ndjson(records)), GUESSES[0], key="key", order="lines")
     assert report["executions"][0]["keys"]["early"] == ["17"]
+
+
+def send(id, time, key="17", process="shop", **fields):
+    return {"process": process, "event": "send", "id": id, "key": key, "time": time, **fields}
+
+
+def deliver(id, time, process="mail-1", **fields):
+    return {"process": process, "event": "deliver", "id": id, "time": time, **fields}
+
+
+SENDS = [send("a", 1), send("b", 2)]
+MISLEADING_STREAKS = {
+    "the consumer's clock jumps back": ([*SENDS, deliver("b", 8), deliver("a", 7)], 0, 12),
+    "replicas are closer than the skew": ([*SENDS, deliver("a", 7), deliver("b", 8, "mail-2")], 5, 3),
+    "lines stand for the times": (
+        [*SENDS, deliver("b", 8, "mail-2"), deliver("a", 7), send("c", 9, "18"), deliver("c", None)],
+        0,
+        12,
+    ),
+    "an id reads like another with its topic": (
+        [
+            *(one | {"topic": "orders"} for one in SENDS),
+            send("orders a", 3, topic="archive"),
+            deliver("b", 7, topic="orders"),
+            deliver("orders a", 8),
+        ],
+        0,
+        12,
+    ),
+}
+
+
+@pytest.mark.parametrize(("records", "skew", "exit_code"), MISLEADING_STREAKS.values(), ids=MISLEADING_STREAKS)
+def test_a_single_streak_is_compared_where_it_proves_nothing(tmp_path, records, skew, exit_code):
+    log = write_log(tmp_path, to_ndjson(records))
+    report, compared = audit_with_streaks(log, GUESSES[2], key="key", order="lines", skew=skew)
+    assert report["exit_code"] == exit_code and compared >= 2
+
+
+def test_the_pairs_within_a_batch_are_not_counted_as_compared():
+    """Handlers that start too closely for an imprecise clock form a batch, although their times differ."""
+    rows = [{"process": "shop", "kind": SEND, "message": id, "key": "17"} for id in "ab"]
+    rows += [{"process": "mail", "kind": DELIVER, "message": id, "batch": 0} for id in "ab"]
+    rows = [row | {"file": 0, "line": line, "time": line} for line, row in enumerate(rows, 1)]
+    table = pa.Table.from_pylist(rows, EVENTS).append_column(STREAK, pa.array([None, None, 2, 2]))
+    check = analyse_execution("run", table, rules=handler_order.OrderRules("key")).check
+    assert (check.pairs, check.not_compared["batches"]) == (0, 1)
+
+
+def test_the_example_of_a_race_stays_if_only_a_streak_has_replicas(tmp_path):
+    records = [send(id, time, key) for time, (id, key) in enumerate(zip("abcdef", "ppqqrr", strict=True))]
+    records += [deliver(id, time, end=time + 3) for id, time in {"c": 10, "d": 11, "a": 20, "b": 21, "e": 30}.items()]
+    records.append(deliver("f", 40, "mail-2", end=43))
+    report, compared = audit_with_streaks(write_log(tmp_path, to_ndjson(records)), GUESSES[2], key="key")
+    assert (report["executions"][0]["groups"][0]["example"]["key"], compared) == ("q", 4)
 
 
 @pytest.mark.slow
