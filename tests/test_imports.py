@@ -7,6 +7,7 @@ from functools import cache
 from pathlib import Path
 
 import networkx
+import pytest
 
 from precede.checker.support.compat import read_aliases
 
@@ -54,6 +55,7 @@ def test_no_dynamic_import_goes_around_the_layers():
     }  # fmt: skip
 
 
+@pytest.mark.slow
 def test_there_are_no_import_cycles():
     groups = networkx.strongly_connected_components(networkx.DiGraph(import_edges()))
     assert [group for group in groups if len(group) > 1] == []

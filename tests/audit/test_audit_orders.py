@@ -59,6 +59,7 @@ def test_early_deliveries_classes_and_smallest_pairs_match_the_reference(part):
     assert seen == {"none", "fifo", "causal", "synchronous"}
 
 
+@pytest.mark.slow
 def test_reported_crowns_are_valid_and_smallest():
     sizes = []
     for seed in SEEDS:
@@ -93,6 +94,7 @@ def test_sorting_the_log_by_process_changes_nothing():
         assert sorted(named_copies(one, one.early)) == sorted(named_copies(other, other.early))
 
 
+@pytest.mark.slow
 def test_missing_destinations_are_inferred_from_deliveries():
     for seed in SEEDS[:100]:
         events = random_run(seed, lost=0)
@@ -160,6 +162,7 @@ def test_events_outside_a_cycle_are_still_checked():
     assert "4 events on or behind" in found.problems[0].text
 
 
+@pytest.mark.slow
 def test_random_disorder_never_raises_and_is_always_reported():
     choose = random.Random(5)
     for _ in range(300):

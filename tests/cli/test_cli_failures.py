@@ -148,6 +148,7 @@ class InterruptedResult:
     transitions: int | None = 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("tool", ["check_problem", "run_tlc"])
 def test_an_interrupt_ends_the_whole_demonstration(capsys, tmp_path, monkeypatch, tool):
     monkeypatch.setattr(

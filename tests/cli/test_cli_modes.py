@@ -23,6 +23,7 @@ def run_and_capture(line, capsys):
     return code, capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "command", "rest", "code"),
     [

@@ -145,6 +145,7 @@ def test_a_model_that_returns_gets_the_normal_exit_code(ending):
     assert command.returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("where", "number"), [("start", signal.SIGTERM), ("receive", signal.SIGINT)])
 def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, number):
     marker_file = tmp_path / "there"
@@ -160,6 +161,7 @@ def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, num
         assert command.returncode == 3 and "the last call of the model was broken off" in out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["histories", "states"])
 def test_the_time_limit_ends_a_model_that_never_starts(ending, capsys, engine):
     assert run(["check", ending("start", INFINITE_LOOP), "--engine", engine, "--time-limit", "0.1"]) == 75

@@ -26,6 +26,7 @@ def printed(command: str, capsys, code: int = 12) -> str:
     return capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_the_parts_of_a_violation_come_in_order_and_fit_80_columns(capsys):
     text = printed(f"{BROKEN} --processes 5", capsys)
     parts = ["violated: CausalOrder", "although", "process 5\n", "✗", "SENT[", f"precede {BROKEN} --processes 5 --open"]
@@ -41,6 +42,7 @@ def test_a_bar_ends_when_its_message_need_not_wait_any_longer(capsys):
     assert any(line.endswith("still in transit: 1.1, 1.2") for line in lines)
 
 
+@pytest.mark.slow
 def test_notices_follow_the_run_and_keep_their_commands_whole(capsys):
     text = printed("check ks-lookahead --reading KS-3a --property CausalOrder", capsys)
     verdict, sentence, diagram, *_ = text.split("\n\n")
@@ -65,6 +67,7 @@ def test_a_refuted_proof_has_a_diagram(capsys):
     assert "too early: before 1.1" in printed("prove rst --reading RST-1b", capsys).split("\n\n")[2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("detail", ["Initial states", "RST-2a", "light pasts"])
 def test_details_need_verbose(capsys, detail):
     command = "check rst --reading RST-1b"

@@ -137,6 +137,7 @@ def test_a_message_to_oneself_at_send_is_delivered_in_the_same_step():
     assert run.pasts[1].delivered == {((1, 1), 1)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 @pytest.mark.parametrize("channel", ["unordered", "fifo", "fifo-delivery"])
 def test_every_random_run_can_be_finished_with_everything_delivered(model, channel):

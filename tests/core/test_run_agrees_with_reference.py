@@ -79,6 +79,7 @@ def transition_key(kind: str, state: ReferenceState, wrong: object) -> tuple[obj
     return kind, state, frozenset(wrong)  # type: ignore[call-overload]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "bounds"), SYSTEMS, ids=lambda v: type(v).__name__ if isinstance(v, Model) else "")
 def test_a_run_has_the_steps_states_and_verdicts_of_the_reference_explorer(model, bounds):
     calls = toys.calls_of_toy(model, **{"sends": 3, **bounds})

@@ -70,6 +70,7 @@ def run_to_end(run: Run, seed: int) -> list[ReceiveEvent]:
     return deliveries
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 @pytest.mark.parametrize("name", SCENARIO_FILES)
 def test_every_run_of_every_scenario_sends_and_delivers_everything(name, model):

@@ -111,6 +111,7 @@ def test_the_claims_hold_with_three_processes() -> None:
     assert check_claims(Hierarchical(), processes=3, sends=3) == (9258, {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("letter", "acd")
 def test_between_a_process_and_its_representative_channels_have_to_be_fifo(letter: str) -> None:
     found = check_claims(Hierarchical(local=letter), processes=3, sends=2, channel="unordered")

@@ -261,6 +261,7 @@ def test_dependencies_clocks_and_false_causality_match_values_computed_by_hand(
     assert measure_false_causality(2, past) == pairs
 
 
+@pytest.mark.slow
 def test_vectors_and_pairs_match_the_transitive_closures() -> None:
     states = explore_cached(GK(deliveries="b"), ("sends", 2)).states
     for process, past in {(p, local.past) for state in states for p, local in enumerate(state.locals, 1)}:

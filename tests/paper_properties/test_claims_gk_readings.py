@@ -139,6 +139,7 @@ def test_a_copy_of_three_unicasts_needlessly_waits_for_at_most_one_message() -> 
     assert copies == {0: 594, 1: 96}
 
 
+@pytest.mark.slow
 def test_waits_of_gk_compared_with_rst_and_semantic_order() -> None:
     """Classify every packet in transit by whether semantic order, GK and RST make it wait (GK-20c). In the `fifo` class
     GK relies on the FIFO channel to enforce a wait that semantic order requires."""

@@ -209,6 +209,7 @@ def test_mutated_values_refute_the_claims() -> None:
     assert not holds("C-SA-COL", process=2, state=state._replace(M=one))
 
 
+@pytest.mark.slow
 def test_claims_skip_steps_that_combine_a_send_and_a_delivery() -> None:
     """An own copy is delivered in the step that sends it. The claims about single events must ignore such steps."""
     model = SA(K=9, own_column="c")

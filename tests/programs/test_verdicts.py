@@ -36,6 +36,7 @@ def test_the_correct_node_holds_for_five_broadcasts(merge_states):
     assert check(program=node(), sends=5, merge_states=merge_states).holds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "shortest"),
     [

@@ -35,6 +35,7 @@ BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
 """The bounds of the models that need special ones."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "action", "ghost"),
     [(model, *update) for model, mapping in MAPPINGS.items() for update in ghost_updates(mapping)],

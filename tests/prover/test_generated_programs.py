@@ -45,6 +45,7 @@ def compare_programs(kind, examples, random_seed, seen):
     return counts
 
 
+@pytest.mark.slow
 def test_generated_functions_agree_with_cpython():
     counts = compare_programs("functions", 100, "0", set())
     assert counts["compared"] >= 20 and counts["inputs: error predicted"], counts

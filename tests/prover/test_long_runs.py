@@ -133,6 +133,7 @@ class Unreached(BSS):
         return super().is_next(T, V, i)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "violated", "workload", "processes"), [
     (Crowded, "CausalOrder", "random traffic", 22), (Overflowing, "CausalOrder", "dialogue", 3),
     (Lagging, "CausalOrder", "backlog", 3), (Stalling, "NoNeedlessDelay", "stream", 2),
@@ -155,6 +156,7 @@ def test_the_counting_of_labels_adds_no_constants():
     assert ModelCode([build_problem("ks").calls.model]).constants <= ModelCode([KS()]).constants | {0, 1}
 
 
+@pytest.mark.slow
 def test_unreached_constants_and_lines_are_reported():
     found = run_long_on(Unreached)
     assert (found.violation, found.constants_beyond) == (None, [2**32])

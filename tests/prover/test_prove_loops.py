@@ -54,6 +54,7 @@ def compare_with_python(model, spoil=lambda protocol: None):
     return sample_protocol(problem.calls.loaded, protocol, problem.bounds, print, [(3, 6), (3, 9)], IteratingObserver)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", LOOP_STYLES)
 def test_each_python_step_is_a_move_followed_by_iterations(model):
     assert compare_with_python(model).calls > 30
@@ -84,6 +85,7 @@ def test_every_loop_style_is_proved(model):
     assert found.proved and "Delivery" in found.properties, found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "old", "new", "message"), [
     ("Walrus", "delivered += (packet.message,)", "delivered = (packet.message, *delivered)", "reorders"),
     ("Walrus", "delivered += (packet.message,)", "delivered = (packet.message,)", "removes or reorders"),

@@ -177,6 +177,7 @@ def test_engine_choice_estimate_and_completed_bound_share_their_searches(searche
     assert small.keys() >= {("states", 1), ("states", 2), ("histories", 2)} and set(small.values()) == {1}
 
 
+@pytest.mark.slow
 def test_auto_answers_for_the_last_bound_that_the_time_allows(ticking, searches):
     result = check("rst", sends="auto", workers=1)
     assert ticking() < 62
@@ -210,6 +211,7 @@ class NeverSends(RST):
         return None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "options", "verdict", "sends", "reason"),
     [
@@ -225,6 +227,7 @@ def test_auto_says_why_it_ends_and_never_holds_vacuously(model, options, verdict
     assert (result.verdict, result.bounds["sends"], result.auto_stopped) == (verdict, sends, reason)
 
 
+@pytest.mark.slow
 def test_auto_is_incomplete_after_ctrl_c(capsys, monkeypatch):
     press_ctrl_c(monkeypatch, lambda monitor, states: states > 200)
     result = run_json(capsys, "rst", "--sends", "auto", "--time-limit", "600")

@@ -102,6 +102,7 @@ def test_time_and_memory_are_scaled_from_the_search_so_far(monkeypatch):
     assert len(search.lines) == 1
 
 
+@pytest.mark.slow
 def test_load_changes_no_estimate(monkeypatch):
     idle, loaded = (SimulatedSearch(monkeypatch, load=load).run(8).lines for load in (1, 40))
     assert idle == loaded and idle[0].startswith("estimate: about 2 minutes of processor time and 9 GiB")
@@ -168,6 +169,7 @@ def test_a_short_search_makes_no_small_searches(load, monkeypatch):
     assert not SimulatedSearch(monkeypatch, load=load).run(5).lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [

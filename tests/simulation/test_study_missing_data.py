@@ -155,6 +155,7 @@ def test_plots_state_the_missing_points_and_the_number_of_seeds(tmp_path: Path) 
     assert "unfinished: 60 of 90 points are missing" in part and "one seed" in part
 
 
+@pytest.mark.slow
 def test_a_line_looks_the_same_in_every_panel(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An algorithm keeps its colour even in a panel where an earlier algorithm has no points."""
     seen: list[dict[str, Any]] = []

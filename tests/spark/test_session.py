@@ -53,6 +53,7 @@ def test_too_little_memory_is_refused() -> None:
         pass
 
 
+@pytest.mark.slow
 def test_a_failed_start_gives_a_one_line_error() -> None:
     wrong = {"spark.driver.extraJavaOptions": "-Xmx1k"}
     with (

@@ -104,6 +104,7 @@ def test_list_writes_its_format(capsys):
     assert_format(run_for_json(capsys, "list"), formats.LIST)
 
 
+@pytest.mark.slow
 def test_the_demonstration_writes_its_format_without_java_too(capsys, tmp_path, monkeypatch):
     monkeypatch.setattr(demo_steps, "CHECK_BOUNDS", SMALL)
     monkeypatch.setenv("PATH", "")

@@ -53,6 +53,7 @@ def compare_modes(jobs: tuple[str, ...], folder: Path) -> JobResults:
     return python
 
 
+@pytest.mark.slow
 def test_every_kind_of_job_gives_the_same_answer(tmp_path: Path) -> None:
     answers = compare_modes(TINY_JOBS, tmp_path).answers
     assert [answers[job][0] for job in ("check ks --sends 2", VIOLATION, "audit log")] == [0, 12, 12]

@@ -62,6 +62,7 @@ def test_stepping_by_hand_reaches_a_violation(opened):
     assert "has not been delivered there" in text(opened, ".story-card")
 
 
+@pytest.mark.slow
 def test_an_undone_step_is_kept_as_a_branch(opened):
     take_steps(opened, "send 1.1 to 2", "receive 1.1 at 2")
     press_button(opened, "undo the last step")
@@ -74,6 +75,7 @@ def test_an_undone_step_is_kept_as_a_branch(opened):
     assert "receive 1.1 at 2" not in text(opened, ".others-card details")
 
 
+@pytest.mark.slow
 def test_from_an_earlier_state_the_run_branches(opened):
     take_steps(opened, "send 1.1 to 2", "receive 1.1 at 2")
     opened.execute_script("document.querySelectorAll('.steps button')[1].click()")
@@ -87,6 +89,7 @@ def test_from_an_earlier_state_the_run_branches(opened):
     WebDriverWait(opened, 30).until(lambda b: text(b, ".steps li:last-child").endswith("Process 2 delivers 1.1."))
 
 
+@pytest.mark.slow
 def test_the_address_reopens_the_run(opened):
     take_steps(opened, "send 2.1 to 1,3", "receive 2.1 at 3")
     where = opened.current_url

@@ -98,6 +98,7 @@ def test_a_trace_in_a_notebook_is_shown_in_a_sandboxed_frame(browser, tmp_path):
     assert console_messages(browser) == []
 
 
+@pytest.mark.slow
 def test_the_gallery_has_ten_runs_first_then_chapters_and_a_search(browser, tmp_path):
     exhibits = bundled_exhibits()
     assert next(one.shows for one in exhibits if one.name == "C-GK-T1-unordered").startswith("Fails only under")

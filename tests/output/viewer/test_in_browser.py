@@ -113,6 +113,7 @@ def test_selecting_a_packet_highlights_its_causal_past(opened, seed):
     assert len(find(browser, ".packet.in-past-open")) == len(outstanding)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("focus", ["select", "input", ".options button"])
 def test_all_keys_work_wherever_the_focus_is(opened, rst_1b, focus):
     from selenium.webdriver.common.keys import Keys

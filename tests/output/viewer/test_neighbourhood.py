@@ -74,6 +74,7 @@ def test_the_blockers_of_rst_and_bss_are_exactly_the_cells_that_fail_d1():
         assert find_blockers(model, state, packet) == [((k,), ("V", k)) for k in lagging_senders]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "bss", "ks", "jang", "gk", "ses", "prs", "kimkim", "psync", "chains-two"])
 def test_every_wait_has_a_blocker(model):
     found = [find_blockers(*wait) for wait in collect_waits(model, "broadcast")]

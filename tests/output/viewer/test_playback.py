@@ -120,6 +120,7 @@ def test_a_selection_changes_no_colour_and_its_marks_are_in_the_legend(opened, r
     assert "its causal future" in text(browser, ".legend") and len({colour for colour, _ in before}) == 2
 
 
+@pytest.mark.slow
 def test_choosing_another_step_branches_and_the_url_stores_the_branch(opened, rst_1b):
     document = build_document(replace(rst_1b, bounds=Bounds(3, 2)))
     browser = opened(document, fragment="#step=3")
@@ -145,6 +146,7 @@ def test_the_page_says_where_its_states_end(opened, rst_1b):
     assert "neighbourhood ends here" in text(browser, ".edge") and not find(browser, ".options")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "bounds"),
     [

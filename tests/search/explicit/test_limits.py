@@ -158,6 +158,7 @@ def run_program(**environment: str) -> Any:
     return json.loads(done.stdout)
 
 
+@pytest.mark.slow
 def test_results_do_not_depend_on_the_hash_seed() -> None:
     assert run_program(PYTHONHASHSEED="1") == run_program(PYTHONHASHSEED="2")
 

@@ -88,6 +88,7 @@ def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
     assert len(set(map(type, models))) == 5 and any(script and script.arrivals for script in scripts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("compare", "problem"),
     [
@@ -123,6 +124,7 @@ def test_the_strategy_covers_all_channels_faults_and_kinds_of_model() -> None:
     assert any(script and script.arrivals for script in scripts)
 
 
+@pytest.mark.slow
 def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """The layer through which all engines call a model is patched to drop alternatives. The reference must disagree."""
     receive = ModelCalls.receive
@@ -179,6 +181,7 @@ UNSOUND_REDUCTIONS = {
 """For each mistake, a problem that exposes it, and the attribute of `reduced_search` to replace."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mistake", UNSOUND_REDUCTIONS)
 def test_the_reduction_agrees_with_the_reference_and_an_unsound_one_does_not(
     mistake: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path

@@ -60,6 +60,7 @@ def assert_engines_agree(loaded, bounds):
     return histories
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("faults", FAULTS)
 @pytest.mark.parametrize("channel", CHANNELS)
 def test_without_an_algorithm_only_the_network_orders_messages(channel, faults):
