@@ -31,8 +31,9 @@ from .frames import Caches, collect_rows, join_on
 if TYPE_CHECKING:
     from pyspark.sql import Column, DataFrame
 
-RECORDS_PER_SORT = 200_000
-"""So many records about fit into a processor's cache. Spark's own choice is millions, which sort a quarter slower."""
+RECORDS_PER_SORT = 500_000
+"""Spark's own choice is millions, which sort a quarter slower. Still smaller sorts gain nothing, and need more
+partitions, beyond 200 of which Spark takes a slower way to write a shuffle."""
 MAX_PARTITIONS = 10_000
 SMALL_SHARE = 0.25
 """Up to this share of all lanes, it pays to keep the lanes with suspects apart instead of reading the logs again."""
