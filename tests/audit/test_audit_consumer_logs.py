@@ -7,6 +7,7 @@ import pytest
 
 import precede
 from precede.checker.audit.readers.console_records import parse_console_line
+from precede.checker.audit.readers.records import Skipped
 from precede.checker.audit.readers.vocabulary import Vocabulary
 from tests.common.fixtures.audit_logs import write_log
 
@@ -69,6 +70,8 @@ LINES_AND_TIMES = {
     "a logger's prefix": "10:00:0{1}.000 INFO offset={0} key=a timestamp={0}",
     "a prefix before Kafka's timestamp": "2024-01-01T10:00:0{1}Z INFO " + JAVA,
     "a log level": '{{"level": "info", "timestamp": {1}, "topic": "t", "partition": 0, "offset": {0}, "value": "x"}}',
+    "a mere date": '{{"offset": {0}, "time": {1}, "processed_on": "2024-01-01"}}',
+    "a time in the data": '{{"level": "info", "time": {1}, "offset": {0}, "order": {{"processed_at": {0}}}}}',
     "another type": '{{"offset": {0}, "time": {1}, "time_type": "utc"}}',
 }
 
@@ -101,8 +104,11 @@ def test_the_producers_times_excuse_no_regression(tmp_path, form, sequence):
         (JAVA, f"[{JAVA.format(4)}, {JAVA.format(2)}]", "broken"),
         (JAVA, JAVA.format(2)[:60], "broken"),
         ('{{"consumer_group": "g", "offset": {0}}}', '{"offset": 2}', "no_group"),
+        ('{{"service": "s", "consumer_group": "g", "offset": {0}}}', '{"service": "s", "offset": 2}', "no_group"),
+        ('{{"Offset" : {0}}}', 'Waiting...{"Offset" : 2}', "broken"),
+        ("Partition:0\tOffset:{0}\ta", "Waiting...Partition:0\tOffset:2\ta", "broken"),
     ],
-    ids=["after other text", "in a batch", "cut short", "without its group"],
+    ids=["after other text", "in a batch", "cut short", "without its group", "only a service", "respelled", "console"],
 )
 def test_a_record_that_cannot_be_compared_leaves_the_audit_incomplete(tmp_path, form, last, cause):
     log = write_log(tmp_path, "\n".join([*map(form.format, "013"), last]))
@@ -123,7 +129,10 @@ def test_a_damaged_line_gives_a_record_of_strings_or_none():
         first, second = rng.choices(lines, k=2)
         line = first[: rng.randrange(len(first))] + second[rng.randrange(len(second)) :]
         record = parse_console_line(line.replace("\n", " "), words)
-        assert record is None or record.get("offset", "0").isdigit()
+        if line.count("ConsumerRecord(topic") > 1:
+            assert record == Skipped("several records on one line")
+        else:
+            assert record is None or record.get("offset", "0").isdigit()
 
 
 @pytest.mark.parametrize(("subnumbers", "code"), [((None, 0), 12), ((0, None), 12), ((None, 1), 0), ((1, None), 12)])

@@ -24,6 +24,7 @@ from precede.checker.support.errors import UsageError
 from ..tables import DELIVER, RECEIVE, SEND, shorten
 from .clock_parser import parse_clock
 from .sequence_fields import (
+    LEVEL_NAMES,
     UNNAMED_CONSUMER,
     add_key_twin,
     counts_within_partition,
@@ -87,6 +88,7 @@ PAYLOAD = re.compile(r"(?:^|\.)(?:payload|value|after|before|source|schema|heade
 ENVELOPE = "(envelope)"
 """The pseudo-field that marks a record which was unwrapped from a string field."""
 MAX_FIELDS = 500
+SECONDS_PER_DAY = 86_400
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 Record = dict[str, Any]
@@ -477,14 +479,16 @@ class _SequenceSample(_Sample):
         )
         own = [name for name in named if 2 * self._count_times(name, records) > len(records)]
         has_prefixes = TIMESTAMP in usual and records.keys() <= self.values[TIMESTAMP].keys()
+        if has_prefixes or (usual and any(normalise_name(name) in LEVEL_NAMES for name in self.values)):
+            own = [name for name in own if "." not in name]  # `order.processed_at` is less certain than a logger's time
         has_starts = any(_inner(name).startswith("start") for name in usual)  # a handler may log when it ends
         return own[:1] or ([TIMESTAMP] if has_prefixes and not has_starts else usual)
 
     def _count_times(self, name: str, rows: Iterable[int]) -> int:
-        """Return how many of these rows have a time in a field. `processed_on` may name a host instead."""
+        """Return how many of these rows have a time in a field. `processed_on` may be a host or a mere date."""
         values = (to_string(self.values[name][row]).strip() for row in rows if row in self.values[name])
         times = parse_times(pa.chunked_array([[value for value in values if value.isprintable()]], pa.string()))
-        return len(times.drop_null())
+        return len([time for time in times.drop_null().to_pylist() if time % SECONDS_PER_DAY])
 
     def _list_shards(self) -> list[str]:
         """Return the fields with other names for a partition, as in Kinesis and Event Hubs."""

@@ -45,7 +45,7 @@ from .fields import (
     parse_process_list,
     to_string,
 )
-from .sequence_fields import is_consumer_group, is_offset
+from .sequence_fields import has_record_mark, is_consumer_group, is_offset
 from .times import SECONDS_PER_UNIT, parse_times, units_per_second
 from .vocabulary import MAX_WORD_LENGTH, Vocabulary, says_failure
 
@@ -71,7 +71,7 @@ def skip_line(line: str, words: Vocabulary) -> Skipped:
     """Return the `Skipped` entry for an unparsable line, with a reason if the line looks like an event."""
     if line == TOO_LONG:
         return Skipped(f"a line of more than {MAX_LINE_LENGTH // 2**20} MiB")
-    if not line.startswith("#") and (words.find_verb(line) or any(mark in line for mark in words.record_marks)):
+    if not line.startswith("#") and (words.find_verb(line) or has_record_mark(line, words.record_marks)):
         return Skipped(f"looks like an event, but has another form: {tables.shorten(line.strip())}")
     return Skipped()
 
@@ -256,8 +256,7 @@ def _mark_missing_streams(fields: _Columns, kind: Any, topic: pa.ChunkedArray, p
     if fields.has("channel") and is_offset(fields.layout.fields["sequence"][0]):
         bits[is_taken & ~_valid_mask(topic)] |= UNUSABLE_BITS["channel"]
     if any(map(is_consumer_group, fields.layout.sampled_fields("group"))):
-        consumer = pc.coalesce(*map(fields.read, ("group", "service", "process")))
-        bits[is_taken & ~_valid_mask(consumer)] |= UNUSABLE_BITS["group"]
+        bits[is_taken & ~_valid_mask(fields.read("group"))] |= UNUSABLE_BITS["group"]
     return bits
 
 

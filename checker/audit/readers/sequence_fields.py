@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 UNNAMED_CONSUMER = "the consumer"
 """The process of records in which no field names one."""
+LEVEL_NAMES = ("level", "levelname", "severity")
 _LOG_POSITION = re.compile(r".*(?:offset|lsn|scn)|pos|position")
 _COUNTER = re.compile(r".*(?:version|revision|sequence|sequenceno|sequencenumber|seqno|seqnum|eventnumber)|seq")
 _CONSUMER_TIME = re.compile(r"(?:(applied|processed|handled)|(consumed))(?:at|on|time|timestamp|ts)(?:ms|utc)?")
@@ -58,8 +59,18 @@ def add_key_twin(name: str) -> list[str]:
 
 def list_record_marks(name: str) -> tuple[str, ...]:
     """Return the texts that show a record with this field. Kafka's clients log `offset=5` about themselves."""
-    inner = name.rpartition(".")[2]
-    return f'"{inner}":', f"'{inner}':", "ConsumerRecord(topic"
+    inner = _fold_spelling(name.rpartition(".")[2])
+    return f'"{inner}":', f"'{inner}':", "consumerrecord(topic", "\toffset:"
+
+
+def has_record_mark(line: str, marks: Collection[str]) -> bool:
+    """Return whether a line has one of the `marks`, in any case, and with any spaces or escaped quotes."""
+    folded = _fold_spelling(line) if marks else ""
+    return any(mark in folded for mark in marks)
+
+
+def _fold_spelling(text: str) -> str:
+    return re.sub(r"[ _\\-]", "", text.lower())
 
 
 def is_consumer_group(name: str) -> bool:
@@ -86,7 +97,7 @@ def is_record_timestamp(name: str, names: Iterable[str]) -> bool:
     if word in ("ts", "timestamp") and f"{word}type" in beside:
         return True
     others = {"offset", "key", "value"} if outer else {"topic", "partition", "offset", "value"}
-    return word == "timestamp" and others <= beside and beside.isdisjoint(("level", "levelname", "severity"))
+    return word == "timestamp" and others <= beside and beside.isdisjoint(LEVEL_NAMES)
 
 
 def find_subposition(name: str, names: Iterable[str]) -> list[str]:
