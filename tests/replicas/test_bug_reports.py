@@ -246,6 +246,7 @@ def test_the_test_of_an_invariant_on_steps_looks_at_both_views(export):
 
     check_register(written="value * (1 if self.value else 2)", receipt="pass", property=never_shrinks)
     assert export("r.py")[0] == 0 and run_test("r.py") == 1
+    assert "while the bug remains" not in Path("r.py").read_text().replace("\n#", "")
     repair("r.py", "else 2", "else 1")  # the last view stays the same
     assert run_test("r.py") == 0
 
@@ -315,3 +316,81 @@ def test_a_view_that_becomes_a_set_still_shows_a_difference(export, file):
     assert export("r.cjs")[0] == 0
     repair("r.cjs", "return this.items;", "return new Set(this.items);")
     assert run_test("r.cjs") == 1
+
+
+SETS = {
+    "s.py": """
+class Items:
+    operations = ["add"]
+    def __init__(self, me): self.me, self.items = me, set()
+    def add(self, value): self.items.add(value); return value
+    def receive(self, update): self.items.add(update)
+    def view(self): return VIEW
+""",
+    "s.cjs": """
+module.exports = class Items {
+  static operations = ["add"];
+  constructor(me) { this.me = me; this.items = new Set(); }
+  add(value) { this.items.add(value); return value; }
+  receive(update) { this.items.add(update); }
+  view() { return VIEW; }
+};
+""",
+}
+DATACLASS = """
+import dataclasses
+@dataclasses.dataclass
+class View:
+    items: set
+    me: dataclasses.InitVar[int]
+    def __post_init__(self, me): self.owner = me
+"""
+SLOTS = """
+class Base:
+    __slots__ = ["items"]
+class View(Base):
+    __slots__ = ["me"]
+    def __init__(self, items): self.items, self.me = items, 0
+"""
+
+
+def assert_passes_only_after_repair(export, file, text):
+    fault, correct = "items.clear()", "items.add(update)"
+    Path(file).write_text(text.replace(correct, fault))
+    assert check(replica=file, trace="t.json", sends=1, processes=2).exit_code == 12
+    assert export(f"bug_{file}") == (0, "the test shows the bug, in 3 of 3 runs\n")
+    repair(f"bug_{file}", fault, correct)
+    assert run_test(f"bug_{file}") == 0
+
+
+@pytest.mark.parametrize(
+    ("file", "head", "view"),
+    [
+        pytest.param("s.py", DATACLASS, "View(self.items, self.me)", marks=slow),
+        pytest.param("s.py", SLOTS, "View(self.items)", marks=slow),
+        pytest.param("s.py", "", "(bytes if self.me == 1 else bytearray)(len(self.items))", marks=slow),
+        pytest.param("s.cjs", "", "(this.me === 1 ? Buffer : Uint8Array).from([this.items.size])", marks=needs_node),
+        pytest.param("s.cjs", "", "this.items.size ? { item: undefined } : {}", marks=needs_node),
+        pytest.param("s.cjs", "", "this.items.size ? Infinity : null", marks=needs_node),
+        pytest.param("s.cjs", "", "new Map([...this.items, 'z'].map((id) => [{ id }, 1]))", marks=needs_node),
+    ],
+    ids=["dataclass", "slots", "bytearray", "Buffer", "undefined", "Infinity", "objects as keys"],
+)
+def test_views_are_equal_in_the_test_as_in_the_check(export, file, head, view):
+    text = head + SETS[file].replace("VIEW", view)
+    assert_passes_only_after_repair(export, file, text)
+
+
+@pytest.mark.parametrize("file", [pytest.param("s.cjs", marks=needs_node)])
+def test_an_update_travels_as_its_json(export, file):
+    text = SETS[file].replace("VIEW", "this.items").replace("return value", "return new Id(value)")
+    head = "class Id { #id; constructor(id) { this.#id = id; } toJSON() { return this.#id; } }"
+    assert_passes_only_after_repair(export, file, head + text)
+
+
+@slow
+def test_the_order_of_a_set_within_a_set_is_no_difference(export):
+    check_register(receipt="pass")
+    assert export("r.py")[0] == 0
+    repair("r.py", "return self.value", "return {frozenset([0, 8] if self.value else [8, 0]), frozenset([1])}")
+    assert run_test("r.py") == 0

@@ -65,11 +65,14 @@ function picks(...choices) { // Selects among alternatives; the choice 0 selects
 }
 
 function format(view) { // as JSON, with sorted keys
-  return JSON.stringify(view ?? null, (_, value) => {
+  return JSON.stringify(view, function (key, value) {
+    if (this[key] instanceof Uint8Array || value instanceof ArrayBuffer) return { $bytes: Buffer.from(this[key]).toString("base64") };
+    if (typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value))) return String(value);
     if (value instanceof Set) return [...value].map(format).sort().map((item) => JSON.parse(item));
-    if (typeof value !== "object" || !value) return typeof value === "bigint" ? String(value) : value;
+    if (typeof value !== "object" || !value) return value ?? null;
     if (Symbol.iterator in value && !(value instanceof Map)) return [...value];
-    return Object.fromEntries([...(value instanceof Map ? value : Object.entries(value))].sort(([a], [b]) => (a < b ? -1 : 1)));
+    const entries = value instanceof Map ? [...value].map(([name, item]) => [typeof name === "object" ? format(name) : String(name), item]) : Object.entries(value);
+    return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
   });
 }
 
@@ -102,7 +105,11 @@ async function step(me, call, pause = 0) { // Makes a call of replica `me`, afte
 function isSent(update) { return update != null && update !== false; }
 
 function copy(update) { // as a network would
-  try { return structuredClone(update); } catch { return JSON.parse(JSON.stringify(update)); }
+  if (typeof update !== "object" || !update) return update ?? null;
+  if ([Uint8Array, ArrayBuffer, Date].some((kind) => update instanceof kind)) return structuredClone(update);
+  if (update instanceof Map || update instanceof Set) return new (update instanceof Map ? Map : Set)([...update].map(copy));
+  if (typeof update.toJSON === "function") return copy(update.toJSON());
+  return Symbol.iterator in update ? [...update].map(copy) : Object.fromEntries(Object.entries(update).map(copy));
 }
 
 async function attempt(call) { // Goes on after an exception that the class declares as a documented refusal.

@@ -179,6 +179,11 @@ def write_header(trace: Trace, libraries: Sequence[str], marker: str, command: s
     summary = f"{violation.property} is violated: {violation.explanation}" if violation else "A run of replicas."
     found = f"Found by {TOOL}" + (f" in {', '.join(libraries)}" if libraries else "")
     usage = f"`{command} FILE` exits with 1 while the bug remains, else with 0."
+    if violation and plan_conclusion(trace).kind == "recorded":
+        usage = (
+            f"`{command} FILE` exits with 1 while the views are those that violated {violation.property}. "
+            "With other views it exits with 0, even if they violate it too."
+        )
     paragraphs = map(to_comment_text, (summary, f"{found}. {usage}"))
     lines = (line for text in paragraphs for line in textwrap.wrap(text, 116, break_on_hyphens=False))
     return "".join(f"{marker} {line}\n" for line in lines)

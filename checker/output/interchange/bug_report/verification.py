@@ -90,7 +90,8 @@ def _list_plain_tests(trace: Trace, source: ClassSource | None, reference: _Run,
     if source is None or reference.obstacle or reference.exit_code is None or read_declarations(trace).get("sync"):
         return
     # Plain calls would take a refusal after the repair for the bug. In Python they neither await nor pin `datetime`.
-    needs_harness = "refusals" if source.is_javascript else "refusals|async |datetime"
+    # In JavaScript they copy an update without its `toJSON`.
+    needs_harness = "refusals|toJSON" if source.is_javascript else "refusals|async |datetime"
     if not source.is_shipped and re.search(needs_harness, source.text):
         return
     for detail in (Detail.MINIMAL, Detail.PLAIN) if source.is_shipped else (Detail.PLAIN,):
