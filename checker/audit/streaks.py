@@ -1,6 +1,6 @@
 """Decide which keys need no comparison, because Spark has found their deliveries in order (`on_spark.key_windows`).
 
-Spark compares times, and not causality. It numbers *streaks* of deliveries, in which each handler starts after the one
+Spark compares times, and not causality. It marks *streaks* of deliveries, in which each handler starts after the one
 before has ended, and its message was sent later. That implies causal order wherever the times agree with causality.
 An event is *on time* if no event in its causal past has a later time. Suppose that a comes before b in a streak, and
 yet the send of b causally precedes that of a. Then the send of a is not on time. So in a streak whose sends and

@@ -15,6 +15,7 @@ from pyarrow import parquet
 import precede
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
 from precede.checker.audit.on_spark import job, key_windows, numbering, reading, span_groups, splits
+from precede.checker.audit.on_spark.frames import Caches
 from precede.checker.audit.streaks import STREAK
 from precede.checker.audit.tables import DELIVER, EVENTS, OTHER, RECEIVE, SEND
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -95,9 +96,12 @@ def test_the_windows_give_the_streaks_of_the_oracle(spark):
         rows.append(row | {"earliest_time": sometimes(time - 21), "latest_end": sometimes(time + 42)})
     table = pa.Table.from_pylist(rows, EVENTS)
     events = spark.createDataFrame(table.append_column("serial", pa.array(range(len(rows)))))
-    streaks = key_windows.mark_streaks(events).toArrow().sort_by("serial")[STREAK].to_pylist()
-    assert streaks == list_streaks(table.to_pylist(), lambda row: (row["process"][:4], row["kind"]))
-    assert sum(streak not in (None, index) for index, streak in enumerate(streaks)) > 300
+    with Caches() as caches:
+        streaks = key_windows.mark_streaks(events, caches).toArrow().sort_by("serial")[STREAK].to_pylist()
+    expected = list_streaks(table.to_pylist(), lambda row: (row["process"][:4], row["kind"]))
+    assert [one is None for one in streaks] == [one is None for one in expected]
+    assert len(set(zip(streaks, expected, strict=True))) == len(set(streaks)) == len(set(expected)) > 14
+    assert 300 < len(rows) - streaks.count(None) < 1500
 
 
 def test_random_runs_with_wrong_clocks(spark, tmp_path):

@@ -37,12 +37,10 @@ def audit_executions(
     context: Context, events: DataFrame, numbering: Numbering, options: AuditOptions, done: set[str]
 ) -> Iterator[list[dict[str, Any]]]:
     """Audit the executions not in `done`, given all numbered `EVENTS`, and yield batches of `PARTS` rows."""
-    from pyspark.sql import functions as F
-
     counts = {row["execution"]: row["count"] for row in collect_rows(events.groupBy("execution").count())}
     pending = sorted((name, count) for name, count in counts.items() if name not in done)
     finished = len(counts) - len(pending)
-    events = events.withColumn("serial", F.monotonically_increasing_id())  # one line may have several events
+    events = _add_serial_numbers(events)
     options = options._replace(is_long=sum(counts.values()) > LONG_LOG_EVENTS)
     for names in _batch_executions(pending):
         size = sum(counts[name] for name in names)
@@ -51,7 +49,7 @@ def audit_executions(
         with Caches() as caches:
             batch = _select_executions(events, names)
             if options.rules.key and is_large(max(counts[name] for name in names)):
-                batch = caches.keep(mark_streaks(batch))
+                batch = mark_streaks(batch, caches)
             rows = _audit_with_names(context, batch, tasks, numbering, options)
         yield [{name: row[name] for name in PARTS.names} for row in sorted(rows, key=lambda row: row["execution"])]
         finished += len(names)
@@ -69,6 +67,13 @@ def _batch_executions(pending: Sequence[tuple[str, int]]) -> Iterator[list[str]]
         events += count
     if names:
         yield names
+
+
+def _add_serial_numbers(events: DataFrame) -> DataFrame:
+    """Add a column that keeps the events of one line in order through the shuffles."""
+    from pyspark.sql import functions as F
+
+    return events.withColumn("serial", F.monotonically_increasing_id())
 
 
 def _select_executions(events: DataFrame, names: list[str]) -> DataFrame:

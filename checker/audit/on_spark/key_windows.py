@@ -1,9 +1,10 @@
 """Match sends with deliveries, and check each key, with DataFrame operations and no Python on the executors.
 
-A join gives each delivery the time and the key of its send. A window over the deliveries of one consumer and key then
-cuts them into *streaks*: within a streak, each handler starts after the one before has ended, and its message was sent
-later. A key with a single streak is in order, provided that the times agree with causality. The task that follows
-causality checks that proviso, and compares only the remaining keys (see `audit.streaks`).
+A join gives each delivery the time and the key of its send. A window then goes through the deliveries of one consumer
+and key. A delivery passes if its handler starts after all earlier ones have ended, and its message was sent later than
+theirs. Those that pass form a *streak*. A key that lies within one streak is in order, provided that the times agree
+with causality. The task that follows causality checks that proviso, and compares only the remaining keys (see
+`audit.streaks`).
 
 Spark sorts a key on disk if need be, so a very frequent one costs time but no memory.
 """
@@ -15,38 +16,62 @@ from typing import TYPE_CHECKING
 from ..consumers import REPLICA_SUFFIX
 from ..streaks import STREAK
 from ..tables import DELIVER, RECEIVE, SEND
+from .frames import Caches, collect_rows
 
 if TYPE_CHECKING:
     from pyspark.sql import Column, DataFrame
 
+MESSAGE = ["execution", "message"]
+"""The columns that identify a message."""
 
-def mark_streaks(events: DataFrame) -> DataFrame:
-    """Add the column `STREAK` to some `EVENTS`, each of which has a `serial` number of its own.
 
-    A streak has the serial number of its first delivery. Other events get null.
+def mark_streaks(events: DataFrame, caches: Caches) -> DataFrame:
+    """Add the column `STREAK` to some `EVENTS`: a hash of key and consumer, or null for an event outside any streak.
+
+    If a delivery fails the check, no delivery of its message is in a streak.
     """
+    from pyspark.sql import functions as F
+
+    exceptions = caches.keep(_check_keys(events))
+    collect_rows(exceptions.groupBy().count())  # if Spark knows that they are few, it does not shuffle the events
+    key = F.coalesce("key_of_send", "key")
+    is_in_streak = _is_delivery() & key.isNotNull() & ~F.col("has_failed").eqNullSafe(True)
+    streak = F.when(is_in_streak, F.xxhash64(key, *_guess_consumer()))
+    return events.join(exceptions, MESSAGE, "left").select(*events.columns, streak.alias(STREAK))
+
+
+def _check_keys(events: DataFrame) -> DataFrame:
+    """Return the messages of which a delivery `has_failed` the check, or does not itself have the `key_of_send`."""
     from pyspark.sql import Window
     from pyspark.sql import functions as F
 
-    is_delivery = F.col("kind").isin(DELIVER, RECEIVE) & F.col("message").isNotNull()
-    matched = events.where(is_delivery).join(_list_sends(events), ["execution", "message"], "left")
+    matched = events.where(_is_delivery()).join(_list_sends(events), MESSAGE, "left")
     key = F.coalesce("key_of_send", "key")
     # Each handler gets the longest time that any reading of its span allows.
     start, end = F.least("time", "earliest_time"), F.greatest("time", "earliest_time", "end", "latest_end")
-    keyless = F.when(key.isNull(), F.col("serial"))  # else one task would sort all deliveries without a key
-    lane = Window.partitionBy("execution", key, keyless, *_guess_consumer()).orderBy(start, "serial")
-    continues = (start > F.lag(end).over(lane)) & (F.col("sent") > F.lag("sent").over(lane))
-    firsts = matched.withColumn("first", F.when(continues, None).otherwise(F.col("serial")))
-    streak = F.last("first", ignorenulls=True).over(lane.rowsBetween(Window.unboundedPreceding, 0))
-    deliveries = firsts.select(*events.columns, streak.alias(STREAK))
-    return deliveries.unionByName(events.where(~is_delivery), allowMissingColumns=True)
+    lane = Window.partitionBy("execution", key, *_guess_consumer()).orderBy(start, "message")
+    earlier = lane.rowsBetween(Window.unboundedPreceding, -1)
+
+    def exceeds(own: Column, others: Column) -> Column:
+        return own.isNotNull() & F.coalesce(own > F.max(others).over(earlier), F.lit(True))
+
+    passes = exceeds(start, end) & exceeds(F.col("sent"), F.col("sent"))
+    checked = matched.where(key.isNotNull()).withColumn("has_failed", ~passes)
+    exceptions = checked.where(F.col("has_failed") | ~key.eqNullSafe(F.col("key"))).groupBy(*MESSAGE)
+    return exceptions.agg(F.bool_or("has_failed").alias("has_failed"), F.min("key_of_send").alias("key_of_send"))
+
+
+def _is_delivery() -> Column:
+    from pyspark.sql import functions as F
+
+    return F.col("kind").isin(DELIVER, RECEIVE) & F.col("message").isNotNull()
 
 
 def _list_sends(events: DataFrame) -> DataFrame:
     """Return the time at which each message was `sent`, and its `key_of_send`. Ids with several sends are left out."""
     from pyspark.sql import functions as F
 
-    sends = events.where((F.col("kind") == SEND) & F.col("message").isNotNull()).groupBy("execution", "message")
+    sends = events.where((F.col("kind") == SEND) & F.col("message").isNotNull()).groupBy(*MESSAGE)
     messages = sends.agg(F.count("*").alias("sends"), F.min("time").alias("sent"), F.min("key").alias("key_of_send"))
     return messages.where("sends = 1").drop("sends")
 
@@ -54,9 +79,11 @@ def _list_sends(events: DataFrame) -> DataFrame:
 def _guess_consumer() -> list[Column]:
     """Return columns that are usually equal for the deliveries that count at one consumer (see `consumers`).
 
-    A wrong guess only makes the streaks shorter, which leaves more keys to the single task.
+    A wrong guess only makes more deliveries fail, which leaves more keys to the single task. Spark's hash passes over
+    nulls, so each name that may be missing comes with a column that says whether it is.
     """
     from pyspark.sql import functions as F
 
     service = F.coalesce("service", F.regexp_replace("process", REPLICA_SUFFIX.pattern, ""))
-    return [F.col("namespace"), service, F.col("group"), F.col("kind")]
+    names = [F.col("namespace"), service, F.col("group")]
+    return [F.col("kind"), *names, *(name.isNull() for name in names)]

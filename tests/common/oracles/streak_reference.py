@@ -1,31 +1,43 @@
-"""The streaks of a table of events, computed row by row."""
+"""The streaks of a table of events, computed by comparing all pairs of deliveries."""
 
 from collections import defaultdict
-from itertools import pairwise
+from itertools import combinations
+from typing import NamedTuple
 
 from precede.checker.audit.tables import DELIVER, RECEIVE, SEND
 
 
+class Delivery(NamedTuple):
+    start: float
+    message: str
+    row: int
+    end: float
+    sent: float | None
+
+
 def list_streaks(rows, find_consumer):
-    """Return for each row the index of the first delivery of its streak, or None if it is no delivery."""
-    sends, lanes = defaultdict(list), defaultdict(list)
+    """Return for each row the number of its streak, or None."""
+    sends, lanes, failed = defaultdict(list), defaultdict(list), set()
     for row in rows:
         if row["kind"] == SEND:
             sends[row["message"]].append(row)
-    streaks = [None] * len(rows)
     for index, row in enumerate(rows):
-        if row["kind"] not in (DELIVER, RECEIVE) or row["message"] is None:
-            continue
-        streaks[index] = index
         send = sends[row["message"]][0] if len(sends[row["message"]]) == 1 else {"key": None, "time": None}
         key = row["key"] if send["key"] is None else send["key"]
-        if key is not None and row["time"] is not None:
-            times = [row[name] for name in ("time", "earliest_time", "end", "latest_end") if row[name] is not None]
-            start = min(row["time"], row["time"] if row["earliest_time"] is None else row["earliest_time"])
-            lanes[key, find_consumer(row)].append((start, index, max(times), send["time"]))
+        if row["kind"] not in (DELIVER, RECEIVE) or None in (row["message"], key):
+            continue
+        if None in (row["time"], send["time"]):
+            failed.add(row["message"])
+        if row["time"] is not None:
+            start = min(row[name] for name in ("time", "earliest_time") if row[name] is not None)
+            end = max(row[name] for name in ("time", "earliest_time", "end", "latest_end") if row[name] is not None)
+            lanes[key, find_consumer(row)].append(Delivery(start, row["message"], index, end, send["time"]))
     for lane in lanes.values():
-        lane.sort(key=lambda delivery: delivery[:2])
-        for (_, before, end, sent_before), (start, index, _, sent) in pairwise(lane):
-            if start > end and None not in (sent, sent_before) and sent > sent_before:
-                streaks[index] = streaks[before]
+        for first, second in combinations(sorted(lane), 2):
+            if second.start <= first.end or (None not in (first.sent, second.sent) and second.sent <= first.sent):
+                failed.add(second.message)
+    streaks = [None] * len(rows)
+    for number, lane in enumerate(lanes.values()):
+        for delivery in lane:
+            streaks[delivery.row] = None if delivery.message in failed else number
     return streaks
