@@ -187,6 +187,7 @@ def test_ks_needs_its_delivery_condition_but_no_single_purge() -> None:
     assert {"SND(2) purge", "SND(5)", "RCV(5)"} <= {label for label, one in found.items() if one.needed_for == ()}
 
 
+@pytest.mark.slow
 def test_the_purges_of_ks_are_jointly_needed_for_packet_size() -> None:
     """Each of the three purge steps can replace the others. Without all three, packets are about 50% larger."""
     bounds = Bounds(processes=3, sends=3, dests="unicast")

@@ -54,6 +54,7 @@ def case_counts(more):
     return {side: d.cases for side, d in more.items()}
 
 
+@pytest.mark.slow
 def test_ks_and_jang_carry_the_same_facts_on_every_copy():
     """Jang's control information expresses the same facts as that of KS, although it is counted and encoded differently
     (registry entry J-14)."""
@@ -122,6 +123,7 @@ def test_swapping_the_models_swaps_the_differences():
     assert one.measures["bytes"].means == other.measures["bytes"].means[::-1]
 
 
+@pytest.mark.slow
 def test_the_joint_runs_are_those_that_both_allow():
     """A plain search of runs must find the same states, packets and diverged processes."""
     bounds = Bounds(3, 2)
@@ -145,6 +147,7 @@ def test_the_joint_runs_are_those_that_both_allow():
     assert found.exclusive_deliveries["b"].cases == len(diverged) > 0
 
 
+@pytest.mark.slow
 def test_with_fifo_channels_deliveries_are_found_but_not_counted():
     found = compare_named("rst", "null", channel="fifo")
     assert found.exclusive_deliveries["b"].cases is None and schedule_lengths(found.exclusive_deliveries)["b"] > 3

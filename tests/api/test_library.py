@@ -61,6 +61,7 @@ assert "click" not in sys.modules
 """A program that calls `check` as a user without a home folder."""
 
 
+@pytest.mark.slow
 def test_check_is_silent_and_needs_neither_a_home_nor_click(tmp_path):
     environment = {name: value for name, value in os.environ.items() if name not in ("HOME", "XDG_CACHE_HOME")}
     done = subprocess.run([sys.executable, "-c", HOMELESS], env=environment, cwd=tmp_path, capture_output=True)

@@ -38,6 +38,7 @@ PUBLIC_LOGS = {  # execution: events, processes, messages, verdict
 }
 
 
+@pytest.mark.slow
 def test_the_public_logs_are_recognised_and_give_the_expected_counts(capsys):
     code, found = run_audit(capsys, *sorted(DATA.glob("*.log")))
     sizes = {e["execution"]: (e["events"], e["processes"], e["messages"], e["verdict"]) for e in found["executions"]}

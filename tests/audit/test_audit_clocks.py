@@ -58,6 +58,7 @@ def compute_clocks(events):
     return found, sorted(advancing_receipts)
 
 
+@pytest.mark.slow
 def test_exactly_the_receipts_that_advance_a_clock_are_inferred():
     overtaken = 0
     for seed in range(300):

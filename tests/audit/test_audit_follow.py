@@ -26,6 +26,7 @@ def follow_text(text, size=100, window=100):
     ), output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_destinations", [True, False])
 def test_the_monitor_agrees_with_the_reference_for_any_interleaving(has_destinations):
     for seed in range(150):
@@ -42,6 +43,7 @@ def test_the_monitor_agrees_with_the_reference_for_any_interleaving(has_destinat
         assert found == early if has_destinations else found <= early and bool(found) == bool(early)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LINE_WRITERS)
 def test_every_format_of_lines_can_be_followed(name):
     runs = [random_run(seed, 3, 4, lost=0) for seed in range(20)]

@@ -59,6 +59,7 @@ def test_control_characters_and_markup_are_escaped_everywhere(capsys, tmp_path):
     assert "\x1b" not in export and len(export.splitlines()) == 2 + 14
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "code", "words"),
     [

@@ -206,6 +206,7 @@ def test_a_broken_pipe_is_quiet():
     assert (done.stderr, done.returncode) == ("", 141)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="no full device here")
 def test_a_full_disk_is_one_line():
     with open("/dev/full", "w") as full:

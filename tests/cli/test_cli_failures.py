@@ -105,6 +105,7 @@ def test_more_sends_than_the_engine_can_number_are_refused(capsys):
     assert "at most 2,000 are supported" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_terminal_without_unicode_gets_escapes(mine):
     environment = os.environ | {"PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     done = subprocess.run(
@@ -121,6 +122,7 @@ def test_without_a_command_the_help_is_printed_as_it_is(capsys, arguments):
     assert err.startswith("Usage: precede") and "a bug in precede" not in err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("closed", "arguments", "code"), [(1, "list", 0), (1, "nonsense", 2), (2, "nonsense", 2)])
 def test_a_closed_stream_is_no_bug(closed, arguments, code):
     command = f"{sys.executable} -m precede.checker.cli {arguments} {closed}>&-"

@@ -65,6 +65,7 @@ def test_an_option_that_does_not_fit_the_mode_is_refused(line, reason, capsys):
     assert reason in error
 
 
+@pytest.mark.slow
 def test_prove_accepts_every_channel_that_the_function_accepts(capsys):
     code, out = run_and_capture("prove synchronous --channel rendezvous --sends 2 --seeds 1 --json -", capsys)
     assert (code, json.loads(out)["verdict"]) == (0, "proved")

@@ -122,6 +122,7 @@ def test_compare_blames_an_error_on_the_model_that_raised_it(ending, capsys):
     assert err.startswith("precede: Mine.receive raised ZeroDivisionError") and err.count("raised") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "how", "says"),
     [

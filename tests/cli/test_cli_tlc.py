@@ -22,6 +22,7 @@ def without_java(monkeypatch):
     monkeypatch.delenv("JAVA_HOME", raising=False)
 
 
+@pytest.mark.slow
 @needs_java
 def test_tlc_agrees_on_a_broken_reading_and_its_counterexample_replays(capsys, tmp_path):
     trace = str(tmp_path / "tlc.json")

@@ -91,6 +91,7 @@ def test_colours_respect_no_color(capsys, monkeypatch):
     assert "\x1b" not in printed(BROKEN, capsys)
 
 
+@pytest.mark.slow
 def test_the_printed_command_opens_the_page(capsys, monkeypatch, tmp_path):
     opened = []
     monkeypatch.setattr(webbrowser, "open", lambda address: opened.append(address) or True)

@@ -138,6 +138,7 @@ def test_a_cache_in_a_closure_is_an_error_only_if_its_key_is_incomplete() -> Non
         check(caching(lambda m: m.sender), sends=2, property="Delivery")
 
 
+@pytest.mark.slow
 def test_a_bug_of_one_process_is_not_lost_to_symmetry() -> None:
     model = f"{CASES}/asymmetric.py:OneSlip"
     with pytest.raises(UsageError, match="renamed"):

@@ -258,6 +258,7 @@ def test_a_mutating_matrix_algorithm_has_the_states_of_rst() -> None:
     assert (mine.distinct_states, mine.transitions) == (theirs.distinct_states, theirs.transitions)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", [{}, {"engine": "states"}, {"search": "directed", "runs": 200}])
 @pytest.mark.parametrize(
     ("name", "violated"), [("SharedRows", "Delivery"), ("Forgetful", "CausalOrder"), ("Hasty", "CausalOrder")]
@@ -288,6 +289,7 @@ def test_the_viewer_finds_the_number_that_makes_a_packet_wait() -> None:
     assert (node.delivered, packet.control) == ({1: 0, 2: 0}, [[0, 2], [0, 0]])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "says"),
     [

@@ -50,6 +50,7 @@ def test_the_first_of_several_models_is_explored_with_workers(monkeypatch: pytes
     assert log.merged >= 2 and not log.has_given_up
 
 
+@pytest.mark.slow
 def test_a_claim_is_decided_by_all_its_evidence_with_workers(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

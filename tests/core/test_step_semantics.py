@@ -152,6 +152,7 @@ for line in sys.stdin:
     assert result.holds, result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "model", ["abcast", "bss-changed", "birman-joseph-stable", "ks@oldest", "ks@blocking", "rst@any"]
 )

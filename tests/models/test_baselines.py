@@ -184,6 +184,7 @@ def test_correct_baselines_have_the_same_state_counts_as_the_oracle(bound: dict[
         assert set(counterexample_lengths(found)) <= {"Minimality"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "shortest"),
     [

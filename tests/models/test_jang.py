@@ -198,6 +198,7 @@ def test_j_10_decides_which_tuple_r4_inserts(letter: str, own: list[set[int]]) -
 REDUNDANT_IN_STATE = {"Minimality": 4, "RedundantInState": 4}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("model", "states", "violated"),

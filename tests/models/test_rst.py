@@ -140,6 +140,7 @@ def test_with_identities_a_message_waits_for_every_earlier_one(delivered: set[in
     assert (RST(compared="b").receive(state, third) is not None) == passes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("model", "states", "violated"),

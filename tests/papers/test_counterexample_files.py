@@ -37,6 +37,7 @@ QUICK = [id for id in REPLAYABLE[:6] if id != "BJ-1b"]
 """The ids whose scenarios the default test run explores."""
 
 
+@pytest.mark.slow
 def test_every_counterexample_replays_with_its_violation():
     assert [id for id in REPLAYABLE if not replay(TRACES[id]).same] == []
     assert [id for id in REPLAYABLE if not replays_violation(TRACES[id])] == []

@@ -44,6 +44,7 @@ def make_row(run, expect, more=""):
     return row
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS)
 def test_an_engine_gives_the_expected_results_at_the_announced_bound(name):
     run, expect, bound = RUNS[name]

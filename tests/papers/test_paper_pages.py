@@ -64,6 +64,7 @@ def test_each_refuting_run_has_at_most_eight_steps_and_respects_its_paper():
             assert bounds.channel == "fifo" or "need not be FIFO" in paper.assumes
 
 
+@pytest.mark.slow
 def test_stored_pictures_are_what_trace_draw_gives():
     pictures = sorted(find_stored_trace("KS-2a").parent.glob("*.svg"))
     stale = [

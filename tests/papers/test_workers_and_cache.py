@@ -140,6 +140,7 @@ def test_cached_results_are_not_recomputed(asked, tmp_path):
     assert asked == [("CausalOrder", "Integrity"), ("CausalOrder",)]
 
 
+@pytest.mark.slow
 def test_the_cache_is_valid_only_for_the_same_sources_and_user(asked, tmp_path, monkeypatch):
     file, decide = (
         tmp_path / "kept",

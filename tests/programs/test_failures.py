@@ -34,6 +34,7 @@ def rerun_with_inputs(command, error):
     return subprocess.run(shlex.split(command), input=error.inputs.read_bytes(), capture_output=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "said"),
     [

@@ -38,6 +38,7 @@ MAPPING = with_direct_actions(
 BOUNDS = Bounds(processes=3, sends=5, dests="broadcast"), Bounds(processes=4, sends=4, dests="broadcast")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", BOUNDS, ids=str)
 def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     difference, compared = first_difference(MAPPING, bounds, 15)

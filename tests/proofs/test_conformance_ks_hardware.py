@@ -31,6 +31,7 @@ REDUNDANT_STEPS = ("SND(2) keep", "SND(2) purge")
 """Omitting these has no effect: RCV(3) deletes what the first keeps, and RCV(5) purges what the second purges."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4)], ids=str)
 def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 15))

@@ -47,6 +47,7 @@ MAPPING = StepMapping(
 )  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4)], ids=str)
 def test_the_system_conforms_to_the_model_on_random_runs(bounds):
     difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 25))

@@ -161,6 +161,7 @@ MAPPINGS = {
 """For each system: its mapping to the model, the bounds of the random runs, and the labels of the steps to omit."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MAPPINGS)
 def test_the_system_conforms_to_the_model_on_random_runs(name):
     mapping, bounds, _ = MAPPINGS[name]

@@ -89,6 +89,7 @@ def test_ctrl_c_interrupts_the_solver_at_once(busy, press_ctrl_c, monkeypatch):
     assert re.search("cancel|interrupt", busy.reason_unknown())  # Z3 did not run on to its answer
 
 
+@pytest.mark.slow
 def test_a_handled_signal_does_not_interrupt_the_solver(busy):
     heard = []
     before = signal.signal(signal.SIGUSR1, lambda number, frame: heard.append(number))

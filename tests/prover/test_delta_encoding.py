@@ -43,6 +43,7 @@ class ReadsAnotherChannel(Rebuilt):
         return super().receive((*state[:2], heard), packet)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "channel", "is_extended"), [
     (Rebuilt, "fifo-delivery", True), (Rebuilt, "fifo", False), (Rebuilt, "unordered", False),
     (ForgetsAtSend, "fifo-delivery", False), (ForgetsAtReceipt, "fifo-delivery", False),

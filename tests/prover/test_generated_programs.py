@@ -51,6 +51,7 @@ def test_generated_functions_agree_with_cpython():
     assert counts["compared"] >= 20 and counts["inputs: error predicted"], counts
 
 
+@pytest.mark.slow
 def test_generated_loops_over_a_buffer_agree_with_cpython():
     assert compare_programs("models", 3, "0", set())["compared"]
 

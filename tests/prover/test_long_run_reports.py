@@ -136,6 +136,7 @@ def test_other_stalls_replay_too(model, workload, message, tmp_path):
     assert replay_from_file(found.record_trace(calls), calls, tmp_path).violation == "there"
 
 
+@pytest.mark.slow
 def test_each_violation_has_its_own_run_and_the_trace_has_that_of_the_exit_code(tmp_path):
     problem = build_problem(f"{CASES}/capped_clock.py:Capped")
     names = ["CausalOrder", "Delivery"]

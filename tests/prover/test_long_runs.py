@@ -55,6 +55,7 @@ def run_long_on(model, effort=100, **options):
     return run_long(problem.calls, problem.properties, effort)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("case", "violated"), [
     ("a1_cached_method", "CausalOrder"), ("a7_clock_dataclasses", "CausalOrder"), ("b2_pairs_after_loop", "Delivery"),
     ("a8_descriptor_field", "CausalOrder"), ("a10_generator_in_tuple", "CausalOrder"),

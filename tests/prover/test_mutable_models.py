@@ -104,6 +104,7 @@ def translate(model):
     return translate_direct(model) if model.direct else translate_with_loops(model, model.load)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", EXACT)
 def test_a_change_is_seen_under_every_name(body):
     assert compare_function(mutating_source(body), Random(0), inputs=6) == {"equal": 6}

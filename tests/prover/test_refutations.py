@@ -96,6 +96,7 @@ def test_the_command_writes_a_trace_and_says_where(tmp_path, capsys):
     assert run(["trace", "replay", claim["witness"]]) == 0
 
 
+@pytest.mark.slow
 def test_without_a_folder_the_command_names_the_trace_that_comes_with_the_proofs(capsys):
     assert run(["prove", "KS-32b", "C-KS-L1", "--seeds", "1", "--json", "-"]) == 0
     refuted, proved = json.loads(capsys.readouterr().out)["claims"]

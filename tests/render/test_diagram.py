@@ -46,6 +46,7 @@ def texts(root: ElementTree.Element) -> list[str]:
     return ["".join(t.itertext()) for t in root.iter(f"{SVG}text")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_every_step_and_every_packet_has_its_mark_and_its_tooltip(seed):
     trace = random_trace("ks", Bounds(5, 12), 30, seed)
@@ -55,6 +56,7 @@ def test_every_step_and_every_packet_has_its_mark_and_its_tooltip(seed):
     assert any(t.startswith("step 1: send ") for t in tooltips(root, "event"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "ks", "jang"])
 @pytest.mark.parametrize("seed", range(5))
 def test_at_five_processes_and_thirty_events_no_two_names_overlap(model, seed):

@@ -74,6 +74,7 @@ def test_the_shapes_have_every_text_and_every_line_of_the_svg():
     assert len(dashed) == svg.count("stroke-dasharray")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["pdf", "png"])
 def test_labels_are_not_read_as_mathematics_and_the_bytes_are_repeatable(format):
     trace = named(TRACE, "$\\frac{$", "中")

@@ -54,6 +54,7 @@ def test_a_program_is_recognised_as_a_replica(run, example, file, command):
     assert code == 0 and "Convergence holds" in text and "CausalOrder" not in text
 
 
+@pytest.mark.slow
 def test_a_divergence_is_shown_replayed_and_exported(run):
     options = "--operations", "add", "--reload", "1", "--duplicate", "1", "--sends", "2", "--trace", "t.json"
     code, text = run("check", "--replica", toy("ForgetsOnReload"), *options)

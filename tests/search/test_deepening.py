@@ -99,6 +99,7 @@ def test_small_searches_are_done_within_the_time_limit(engine, ticking):
     assert result.completed["sends"] >= 2 and result.completed["properties"] == ALL_HOLD
 
 
+@pytest.mark.slow
 def test_small_searches_are_done_before_the_memory_limit_is_reached(monkeypatch):
     """The memory of this search grows by a byte with each of its states, and is never freed."""
     memory, must_stop = [0], LimitMonitor.must_stop
@@ -188,12 +189,14 @@ def test_auto_answers_for_the_last_bound_that_the_time_allows(ticking, searches)
     assert searches == {("histories", each): 1 for each in range(1, sends + 2)}
 
 
+@pytest.mark.slow
 def test_auto_gives_the_result_of_that_bound(capsys):
     volatile = {"seconds": 0, "peak_memory_bytes": 0, "auto_stopped": 0}
     found = run_json(capsys, "ks", "--sends", "auto", "--max-states", "600")
     assert found | volatile == run_json(capsys, "ks", "--sends", "2", "--max-states", "600") | volatile
 
 
+@pytest.mark.slow
 def test_auto_stops_at_the_first_violation():
     result = check("rst", reading="RST-1b", sends="auto", time_limit=600)
     assert (result.exit_code, result.bounds["sends"], result.trace.bounds.sends) == (12, 2, 2)

@@ -81,6 +81,7 @@ def test_acknowledgements_and_the_wait_at_the_sender_count():
     assert found["growth"] == pytest.approx(20.5 / 12.5)
 
 
+@pytest.mark.slow
 def test_a_model_of_the_user_gets_a_table_a_figure_and_progress_in_a_pipe(compare, monkeypatch):
     monkeypatch.setattr(figure, "render_figure", REAL_RENDER_FIGURE)
     code, out, err = compare("mine.py:Mine rst --delay-shape constant --header 28 --json runs.json")

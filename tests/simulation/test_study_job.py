@@ -54,6 +54,7 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return out
 
 
+@pytest.mark.slow
 def test_points_run_on_spark_and_only_those_that_are_missing(whole: Path, tmp_path: Path, spark: SparkSession) -> None:
     seen: list[tuple[int, int]] = []
     run_count = run_points(POINTS, tmp_path, session=spark, report=lambda done, every, _: seen.append((done, every)))

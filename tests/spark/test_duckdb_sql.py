@@ -24,6 +24,7 @@ KS_FOLDER = Path(__file__).parents[1] / "data" / "explorations" / "ks"
 SPARK_RESULTS = json.loads(KS_FOLDER.with_name("ks-answers.json").read_text())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sql", DUCKDB_QUERIES, ids=range(len(DUCKDB_QUERIES)))
 def test_names_types_and_rows_are_those_of_spark(sql: str) -> None:
     assert summary(sql, query_with_duckdb(KS_FOLDER, sql, None, 2**30)) == SPARK_RESULTS[sql]

@@ -254,6 +254,7 @@ def test_a_folder_of_version_0_1_resumes_with_its_own_default_properties(tmp_pat
     assert with_stored_properties(other, tmp_path) == (other, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "settings"), CASES, ids=lambda case: str(case)[:40])
 def test_small_levels_give_the_same_result_without_starting_spark(model, settings, tmp_path, monkeypatch) -> None:
     monkeypatch.delattr(exploration, "spark_session")
@@ -280,6 +281,7 @@ class SequentialJobs:
         return self.collect(range(expansion.parts), lambda at: expansion.gather(at, (s for s in sent if s[0] == at)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "settings"), [CASES[n] for n in (1, 5, 9)], ids=["violated", "rendezvous", "cycles"])
 def test_many_tasks_give_the_same_states_and_counterexamples_as_one(model, settings, tmp_path, monkeypatch) -> None:
     one = on_spark(None, model, bounds_of(settings), tmp_path / "one")

@@ -50,6 +50,7 @@ def in_memory(bounds: Bounds = BOUNDS, name: str = "CausalOrder") -> Result:
     return explore(ModelCalls(load_model("null"), bounds), bounds, (name,))
 
 
+@pytest.mark.slow
 def test_the_output_path_is_local_whatever_the_default_file_system(spark: SparkSession, tmp_path: Path) -> None:
     result = on_spark(spark, tmp_path / "out", few=10)
     assert result.verdict == "violated" and result.properties[0].trace_length == 3

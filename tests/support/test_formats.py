@@ -94,6 +94,7 @@ def test_validation_and_the_runs_of_the_manifest_write_their_formats(capsys, tmp
     assert_format(run_for_json(capsys, "tlc", "--all", "SES-3c"), formats.RUNS)
 
 
+@pytest.mark.slow
 def test_proofs_write_their_format(capsys):
     document = run_for_json(capsys, "prove", "C-KS-L1", "--seeds", "1")
     assert document["claims"][0]["verdict"] == "proved"
@@ -115,6 +116,7 @@ def test_the_demonstration_writes_its_format_without_java_too(capsys, tmp_path, 
     assert_format(document, formats.DEMO)
 
 
+@pytest.mark.slow
 @needs_java
 def test_tlc_writes_its_format(capsys):
     document = run_for_json(capsys, "tlc", "rst", "--sends", "1", "--states")

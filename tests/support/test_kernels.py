@@ -221,6 +221,7 @@ def test_each_dtype_gets_its_own_native_code(folder: Path) -> None:
     assert done(np.array([True, False])) is False
 
 
+@pytest.mark.slow
 def test_with_bounds_checks_an_index_out_of_range_raises(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kernels, "BOUNDS_CHECKS", True)
     monkeypatch.setitem(globals(), "element", kernels.inlined(element))

@@ -48,6 +48,7 @@ def replay_counterexample(model: str, bounds: Bounds, readings: str, tlc_result:
     ).violation
 
 
+@pytest.mark.slow
 def test_a_correct_algorithm_implements_causal_multicast_and_delivers_everything():
     bounds = Bounds(processes=3, sends=2, dests="unicast")
     tlc_result = tlc("rst", bounds, "", ("CausalOrder",), temporal=list_temporal_formulas("rst"), coverage=True)

@@ -97,6 +97,7 @@ def test_a_shortest_counterexample_is_one_of_the_specification(tmp_path, capsys)
     assert validate_trace(calls, THREE_SENDS, broken.witness.schedule).refused is None
 
 
+@pytest.mark.slow
 def test_the_command_validates_a_trace_and_refuses_one_of_another_model(tmp_path, capsys):
     trace = str(tmp_path / "x.json")
     assert run(["check", "rst", "--sends", "2", "--reading", "RST-1b", "--trace", trace]) == 12

@@ -39,6 +39,7 @@ def write_module(body: str, config: str | None = None, name: str = "M", encoding
         Path(f"{name}.cfg").write_text(config, encoding=encoding)
 
 
+@pytest.mark.slow
 @needs_java
 def test_a_violation_with_overrides_leaves_only_the_requested_files(capsys):
     write_module(COUNTER, ENDS.replace("3", "1").replace("\n", "\r\n"), encoding="utf-16")

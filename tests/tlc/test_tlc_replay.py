@@ -39,6 +39,7 @@ def random_walk(model: str, bounds: Bounds, seed: int) -> tuple[ModelCalls, list
     return calls, tla_states
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS_WITH_SPEC)
 def test_a_trace_of_states_becomes_a_run_with_these_states(model):
     bounds = bounds_of(model)

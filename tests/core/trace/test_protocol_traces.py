@@ -39,6 +39,7 @@ SYSTEMS = [
 """The cases, as pairs of a toy model and keyword arguments of its bounds."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "bounds"), SYSTEMS, ids=lambda v: type(v).__name__)
 def test_a_trace_round_trips_and_replays_the_same(tmp_path, model, bounds):
     kinds = set()

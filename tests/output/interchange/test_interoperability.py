@@ -27,6 +27,7 @@ def test_outputs_of_tlc_are_imported_in_every_encoding(capsys, tmp_path, name, e
     assert capsys.readouterr().out.startswith("5 steps of ks")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", SAMPLE_RUNS)
 def test_itf_has_a_type_for_each_variable_and_no_bare_number(kind):
     found, numbers = json.loads(to_itf(sample_trace(kind))), []

@@ -106,6 +106,7 @@ def test_states_that_the_model_does_not_reach_are_refused(tmp_path):
         trace_from_precede_itf(found)
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
 def test_a_corrupted_file_gives_at_most_a_one_line_error(data, tmp_path):

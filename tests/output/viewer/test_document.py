@@ -46,6 +46,7 @@ def property_value(document, step, property):
     return state["truths"][[p["name"] for p in document["properties"]].index(property)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", sorted(REFUTATIONS.glob("*.json")), ids=lambda file: file.stem)
 def test_every_committed_trace_holds_initially_and_is_violated_at_its_end(file):
     trace = read_trace(file)

@@ -29,6 +29,7 @@ def count_statuses(told: Replay) -> Counter[str]:
     return Counter(item.status for own in items for item in own)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["rst", "ks-lookahead", "sa"])
 @pytest.mark.parametrize("seed", range(3))
 def test_the_facts_required_are_those_of_the_past_after_every_step(model, seed):

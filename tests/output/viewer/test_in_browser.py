@@ -94,6 +94,7 @@ def test_a_packet_shows_what_it_carries_and_why(opened):
     assert find(browser, ".selected") == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_selecting_a_packet_highlights_its_causal_past(opened, seed):
     trace = random_trace("ks", Bounds(4, 8), 24, seed)

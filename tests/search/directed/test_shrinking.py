@@ -63,6 +63,7 @@ def follow_schedule(loaded, bounds, schedule, property):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", REFUTATION_FILES, ids=lambda file: file.stem)
 def test_shrinking_keeps_the_violation_never_grows_and_is_idempotent(file: Path) -> None:
     trace = read_trace(file)

@@ -188,6 +188,7 @@ class NeverAnswers(Model):
             pass
 
 
+@pytest.mark.slow
 def test_a_hanging_model_is_stopped_at_the_time_limit() -> None:
     bounds = Bounds(processes=2, sends=1)
     calls = ModelCalls(LoadedModel("never", NeverAnswers(), {}, False), bounds)

@@ -287,6 +287,7 @@ def test_a_model_prints_as_in_one_process(model, monkeypatch, capfd) -> None:
     assert printed.err
 
 
+@pytest.mark.slow
 def test_a_model_that_changes_a_variable_changes_it_in_this_process(monkeypatch) -> None:
     log, seen = force_workers(monkeypatch), run_file(Path("models.py")).module.SEEN
     run_check("models.py:Logs", 2)
