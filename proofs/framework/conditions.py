@@ -6,9 +6,11 @@ limit, refuted if Z3 finds a model of the negation, and open otherwise: `unknown
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from functools import lru_cache
 
 import z3
 
@@ -68,6 +70,16 @@ def find_model(formulas: Iterable[z3.BoolRef], seed: int = 0, seconds: float = T
         return None
 
 
+def render_smtlib(*formulas: z3.BoolRef) -> str:
+    """Return the SMT-LIB 2 commands that declare the symbols of the formulas and assert the formulas."""
+    solver = z3.Solver()
+    solver.add(*formulas)
+    lines = solver.to_smt2().splitlines()
+    text = "\n".join(line for line in lines if not line.startswith((";", "(set-info", "(check-sat")))
+    # Z3 prints a name such as M' without the quotes that the standard requires.
+    return re.sub(r"\|[^|]*\||([^\s()|']+'[^\s()|]*)", lambda found: f"|{found[1]}|" if found[1] else found[0], text)
+
+
 def _fresh_solver(formulas: Iterable[z3.BoolRef], seed: int, seconds: float) -> z3.Solver:
     """Return a solver for the formulas in a new Z3 context. Z3 numbers terms in order of creation, so in a shared
     context the time of a proof would depend on earlier queries."""
@@ -75,5 +87,20 @@ def _fresh_solver(formulas: Iterable[z3.BoolRef], seed: int, seconds: float) -> 
     solver = z3.Solver(ctx=context)
     solver.set("timeout", int(seconds * 1000))
     solver.set("random_seed", seed)
-    solver.add(*(formula.translate(context) for formula in formulas))
+    for formula in formulas:
+        solver.add(_copy_through_text(formula).translate(context))
     return solver
+
+
+_PARSING_CONTEXT = z3.Context()
+
+
+@lru_cache(maxsize=1024)
+def _copy_through_text(formula: z3.BoolRef) -> z3.AstVector:
+    """Return the formula, printed and parsed again in a context in which no solver ever runs.
+
+    `translate` takes along the counter from which a context names fresh constants, and each query in the default
+    context, such as one of bounded model checking, advances it. Other names lead Z3 into another search, which can
+    turn a proof of milliseconds into one of minutes.
+    """
+    return z3.parse_smt2_string(render_smtlib(formula), ctx=_PARSING_CONTEXT)

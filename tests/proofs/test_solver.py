@@ -120,6 +120,17 @@ def test_an_undecided_condition_leaves_its_theorem_open():
     assert (Prover((0,), seconds=0.1).prove(claim).verdict, Prover(()).prove(claim).verdict) == ("open", "open")
 
 
+def test_the_names_that_a_solver_invents_do_not_depend_on_earlier_queries():
+    """With other names, Z3 needs minutes instead of milliseconds for some conditions of serialised broadcast."""
+
+    def invent_name():
+        return str(z3.FreshBool(ctx=find_model([z3.Int("x") > 0]).ctx))
+
+    before = invent_name()
+    z3.FreshBool()
+    assert invent_name() == before
+
+
 def test_an_optimum_is_not_called_unique_if_the_solver_gives_up(monkeypatch):
     assert minimal_facts.FactMinimiser(ONE_MULTICAST, 1).find_optimum().is_unique
 
