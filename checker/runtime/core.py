@@ -369,7 +369,7 @@ class Core:
         scheduler.sends, scheduler.events, scheduler.clock, scheduler.own_packets, deliveries = record["counters"]
         self._process.restore_state(stored["state"])
         for link, counters in zip(self._links.values(), record["links"], strict=True):
-            link.restore(Counters(*counters), [packet for _, packet in list_records(stored, f"out:{link.peer}")])
+            link.restore(Counters(*counters), stored)
         for (sender, number), packet in list_records(stored, "held"):
             self._backlog.add(self._packets.decode(sender, number, packet))
         contents = [self._packets.read_content(unpack(data)) for _, data in list_records(stored, "content")]

@@ -4,12 +4,12 @@ reordered: sequence numbers, cumulative acknowledgements, resending, and a windo
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from .errors import StateLost
 from .frames import BATCH_BYTES, Frame
-from .journal import Journal
+from .journal import Journal, list_records
 
 UNIT_BYTES = 4096
 CONGESTED_PACKETS = 16
@@ -199,13 +199,15 @@ class Link:
         sending = self._acknowledged, self._sent_weight, self._peer_released
         return Counters(*sending, self.received, self._received_weight, self._released, self._transmitted)
 
-    def restore(self, counters: Counters, packets: list[bytes]) -> None:
-        """Go on from stored counters and the stored unacknowledged packets."""
+    def restore(self, counters: Counters, stored: Mapping[str, bytes]) -> None:
+        """Go on from stored counters and the records of unacknowledged packets. Raises KeyError if one is missing."""
+        numbers = [number for (_, number), _ in list_records(stored, f"out:{self.peer}")]
+        last = max([counters.transmitted, *numbers])
+        self._queued = deque(stored[f"out:{self.peer}:{n}"] for n in range(counters.acknowledged + 1, last + 1))
         self._acknowledged, self._sent_weight, self._peer_released = counters[:3]
         self.received, self._received_weight, self._released = counters[3:6]
         self.stored_received = self.received
         self._reported = (self.received, self._released, False)
-        self._queued = deque(packets)
         self._transmitted = counters.transmitted
         self._is_verified = False
         self._wants_status = True

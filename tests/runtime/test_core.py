@@ -306,6 +306,15 @@ class TestRestarts:
         with pytest.raises(StorageError, match="damaged"):
             Core("ks", me=1, processes=3, stored=stored | {"state": stored["state"][:-1]})
 
+    @pytest.mark.parametrize("number", [1, 2, 3])
+    def test_a_state_that_lacks_an_unacknowledged_packet_is_refused(self, number):
+        group = Group("ks", durable=True, processes=2)
+        for _ in range(3):
+            group.send(1)
+        del group.disks[1][f"out:2:{number}"]
+        with pytest.raises(StorageError, match=f"damaged .*out:2:{number}"):
+            group.start(1)
+
     @pytest.mark.parametrize("model", ["ks", "jang", "gk", "sa", "rst"])
     def test_the_records_and_frames_of_version_1_still_work(self, model):
         sample = json.loads((Path(__file__).parent.parent / "released" / "runtime-1.json").read_text())[model]

@@ -59,7 +59,7 @@ BUGS = {
     ),
     "packets are not stored": (
         ("link.Link.enqueue", "if self._journal:", "if False:"),
-        ["ks", "restart=1"], ONE_MESSAGE, "StateLost",
+        ["ks", "restart=1"], ONE_MESSAGE, "StorageError",
     ),
     "a confirmation is not stored": (
         ("inbox.Inbox.confirm", "if self._journal:", "if False:"), ["ks", "restart=2"], ONE_MESSAGE, "Integrity",
@@ -90,7 +90,7 @@ def test_a_planted_bug_is_found(bug, tmp_path):
     script = tmp_path / "planted.py"
     script.write_text(PLANTER.format(module=module, owner=owner, method=method, old=old, new=new, program=str(PROGRAM)))
     options = {"program": [sys.executable, script, *arguments], "merge_states": True, **bounds}
-    if expected == "StateLost":
+    if expected in ("StateLost", "StorageError"):
         with pytest.raises(ProgramError, match=expected):
             check(**options)
     else:
