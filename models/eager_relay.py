@@ -73,7 +73,7 @@ class EagerRelayAlgorithm(Model):
     def internal(self, state: EagerRelayState) -> Iterator[Step]:
         """Deliver a pending message whose predecessors are all delivered."""
         j, V, pending = state
-        for entry in pending:
+        for entry in sorted(pending):
             m, W = entry
             if all(W[k] <= V[k] for k in range(len(V))):  # d1
                 after = EagerRelayState(j, with_component(V, m.sender, m.number), pending - {entry})  # d2
