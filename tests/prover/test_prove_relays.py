@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from precede import prove
+from precede import check, prove
 from precede.checker.cli import run
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
@@ -101,12 +101,24 @@ def test_a_loop_whose_iterations_depend_on_each_other_is_refused():
 @pytest.mark.parametrize(("model", "options", "unproved"), [
     ("flooding", CUT, "Agreement"),  # the sender and the first receiver crash, which takes two crashes
     (provable_relays.CarriesDict, CUT, "Delivery"), (provable_loops.Walrus, CUT, "Delivery"), ("bss", CUT, "Delivery"),
-    ("majority-echo", {"crashes": 1}, "Delivery"), ("cykas", {"crashes": 1}, "Delivery"),
-    ("centralised", {"crashes": 1}, "Delivery"), ("serialised-broadcast", {"crashes": 1}, "Agreement"),
+    ("majority-echo", {"crashes": 1}, "Delivery"), ("centralised", {"crashes": 1}, "Delivery"),
 ])  # fmt: skip
 def test_the_induction_proves_no_liveness_that_crashes_destroy(model, options, unproved):
     found = induct(model, properties=["CausalOrder", unproved], **options)
     assert unproved in found.reasons and unproved not in found.proved
+
+
+@sweep
+def test_agreement_is_not_proved_of_a_model_that_waits_for_signals():
+    found = prove("serialised-broadcast", crash=1, property=["CausalOrder", "Agreement"]).as_json()["properties"]
+    assert (found["CausalOrder"]["verdict"], found["Agreement"]["verdict"]) == ("proved", "open")
+
+
+@sweep
+def test_cykas_delivers_despite_crashes_because_a_send_waits_before_it_counts():
+    assert induct("cykas", properties=["CausalOrder", "Delivery"], crashes=1).verdict == "proved"
+    assert check("cykas", property="Delivery", crash=1, sends=4).holds
+    assert check("cykas", property="Delivery", crash=1, sends=3, reading="CY-4b").exit_code == 11
 
 
 @sweep
