@@ -40,7 +40,7 @@ from .message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
 from .ordered_pairs import Lanes, build_flow, combine
 from .readers.fields import is_partition
 from .readers.times import units_per_second
-from .streaks import is_one_streak, read_streaks
+from .streaks import NO_STREAK, read_streaks
 from .tables import DELIVER, OTHER, RECEIVE, UNHANDLED, UNMATCHED
 
 
@@ -287,7 +287,7 @@ class Handlers:
         """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
         process, consumer = self.execution.process[events], self.consumer[events]
         check = OrderCheck(self._lanes(events, process).count_pairs())
-        if _has_several_processes(consumer, process).any():
+        if _has_several_values(consumer, process).any():
             together = self._lanes(events, consumer).count_pairs()
             apart = self._lanes(events, combine(consumer, process)).count_pairs()
             check.not_compared["replicas"] = together - apart
@@ -461,8 +461,9 @@ class Handlers:
         lane = np.unique(lane, return_inverse=True)[1]
         if self.streak is None:
             return self._compare_handlers(events, lane)
-        process = self.execution.process[events]
-        is_shared, is_in_order = _has_several_processes(lane, process), is_one_streak(lane, self.streak[events])
+        process, streak = self.execution.process[events], self.streak[events]
+        is_shared = _has_several_values(lane, process)
+        is_in_order = (streak != NO_STREAK) & ~_has_several_values(lane, streak)
         if self.skew:  # a streak may have gaps that are too short to decide between replicas
             is_in_order &= ~is_shared
         check = self._compare_handlers(events[~is_in_order], lane[~is_in_order])
@@ -478,7 +479,7 @@ class Handlers:
     def _compare_handlers(self, events: Array, lane: Array) -> OrderCheck:
         """Compare by position within a process, and by the clocks between processes. Lanes are numbered from 0."""
         process = self.execution.process[events]
-        is_shared = _has_several_processes(lane, process)
+        is_shared = _has_several_values(lane, process)
         local_lane = combine(lane, process) if is_shared.any() else lane
         latest, pairs = self._lanes(events, local_lane).find_latest(self.position[events])
         found = self._pairs(events, latest)
@@ -542,12 +543,12 @@ class Handlers:
         return self._pairs(events, np.where(np.diff(lane, prepend=-1) == 0, latest, -1))
 
 
-def _has_several_processes(lane: Array, process: Array) -> Array:
-    """Return for each entry whether its lane has entries of different processes."""
-    some_process = np.zeros(lane.max(initial=0) + 1, np.int64)
-    some_process[lane] = process
-    is_mixed = np.zeros(len(some_process), bool)
-    is_mixed[lane[some_process[lane] != process]] = True
+def _has_several_values(lane: Array, values: Array) -> Array:
+    """Return for each entry whether the entries of its lane differ in `values`, such as their processes."""
+    some_value = np.zeros(lane.max(initial=0) + 1, np.int64)
+    some_value[lane] = values
+    is_mixed = np.zeros(len(some_value), bool)
+    is_mixed[lane[some_value[lane] != values]] = True
     return is_mixed[lane]
 
 

@@ -52,15 +52,6 @@ def read_streaks(
     return streaks
 
 
-def is_one_streak(lane: Array, streak: Array) -> Array:
-    """Return for each delivery whether its whole lane lies within one streak. Lanes are numbered from 0."""
-    some_streak = np.zeros(lane.max(initial=0) + 1, np.int64)
-    some_streak[lane] = streak
-    is_broken = np.zeros(len(some_streak), bool)
-    is_broken[lane[(streak != some_streak[lane]) | (streak == NO_STREAK)]] = True
-    return ~is_broken[lane]  # type: ignore[no-any-return]
-
-
 @kernel
 def _mark_on_time(
     flow: CausalFlow, time: Floats, latest_at_process: Floats, latest_at_send: Floats, is_on_time: Bools

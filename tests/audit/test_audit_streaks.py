@@ -135,6 +135,9 @@ def test_random_runs_with_wrong_clocks(tmp_path, write):
 
 @pytest.mark.fuzz
 def test_random_spans_with_batches_and_polls(tmp_path):
+    spared = 0
     for seed in range(90):
         log = write_log(tmp_path, "".join(random_spans(seed, 8 + seed % 20)))
-        audit_with_streaks(log, GUESSES[seed % 3], key="messaging.kafka.message.key")
+        report, compared = audit_with_streaks(log, GUESSES[seed % 3], key="messaging.kafka.message.key")
+        spared += compared == 0 < report["executions"][0]["ordered_pairs"]
+    assert spared == 2  # logs with ordered pairs, none of which needed a comparison
