@@ -200,7 +200,10 @@ class Link:
         return Counters(*sending, self.received, self._received_weight, self._released, self._transmitted)
 
     def restore(self, counters: Counters, stored: Mapping[str, bytes]) -> None:
-        """Go on from stored counters and the records of unacknowledged packets. Raises KeyError if one is missing."""
+        """Go on from stored counters and the records of unacknowledged packets.
+
+        Raises KeyError if a record is missing. That cannot be seen of the last ones, if they were never transmitted.
+        """
         numbers = [number for (_, number), _ in list_records(stored, f"out:{self.peer}")]
         last = max([counters.transmitted, *numbers])
         self._queued = deque(stored[f"out:{self.peer}:{n}"] for n in range(counters.acknowledged + 1, last + 1))
