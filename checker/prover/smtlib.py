@@ -12,7 +12,7 @@ import z3
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
-from precede.proofs.framework.conditions import Condition, render_smtlib
+from precede.proofs.framework.conditions import Condition
 from precede.proofs.framework.prover import Prover
 from .smt.solver import Script
 from .smt.terms import Symbol, Term, not_
@@ -95,7 +95,16 @@ def export_claims(ids: Sequence[str] | str, folder: str | Path) -> list[Path]:
 def claim_queries(decided: Iterable[tuple[Condition, str]]) -> Iterator[Query]:
     """Yield the queries for conditions of the papers' theorems, given each with its verdict."""
     for condition, verdict in decided:
-        yield Query(condition.name, verdict, partial(render_smtlib, *condition.hypotheses, z3.Not(condition.goal)))
+        yield Query(condition.name, verdict, partial(_render_formulas, condition))
+
+
+def _render_formulas(condition: Condition) -> str:
+    solver = z3.Solver()
+    solver.add(*condition.hypotheses, z3.Not(condition.goal))
+    lines = solver.to_smt2().splitlines()
+    text = "\n".join(line for line in lines if not line.startswith((";", "(set-info", "(check-sat")))
+    # Z3 prints a name such as M' without the quotes that the standard requires.
+    return re.sub(r"\|[^|]*\||([^\s()|']+'[^\s()|]*)", lambda found: f"|{found[1]}|" if found[1] else found[0], text)
 
 
 class _AnnotatedScript(Script):

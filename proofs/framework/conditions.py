@@ -6,11 +6,9 @@ limit, refuted if Z3 finds a model of the negation, and open otherwise: `unknown
 
 from __future__ import annotations
 
-import re
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from functools import lru_cache
 
 import z3
 
@@ -21,6 +19,14 @@ TIMEOUT_SECONDS = 30.0
 
 SEEDS = (0, 1, 2)
 """The solver seeds with which every condition must be proved."""
+
+ATTEMPTS = ((0, 1 / 8), (1000, 1 / 8), (2000, 3 / 4))
+"""For each attempt at a query, what is added to the seed, and its share of the time limit.
+
+A query that usually takes milliseconds can take minutes if Z3 begins with the wrong instances of a quantifier. A fixed
+seed does not rule that out: the search also depends on the names of fresh constants, whose counter a new context
+inherits from the queries that the process has made before. Starting again cures it.
+"""
 
 
 @dataclass(frozen=True)
@@ -51,11 +57,10 @@ def decide(condition: Condition, seed: int = 0, seconds: float = TIMEOUT_SECONDS
     started = time.perf_counter()
     if any(condition.goal.eq(known) for known in condition.hypotheses):
         return ConditionResult(condition.name, "proved", seed, time.perf_counter() - started)
-    solver = _fresh_solver((*condition.hypotheses, z3.Not(condition.goal)), seed, seconds)
     model = None
     try:
-        verdict = "refuted" if has_model(solver) else "proved"
-        model = solver.model() if verdict == "refuted" else None
+        model = _solve((*condition.hypotheses, z3.Not(condition.goal)), seed, seconds)
+        verdict = "proved" if model is None else "refuted"
     except Undecided:
         verdict = "open"
     return ConditionResult(condition.name, verdict, seed, time.perf_counter() - started, model)
@@ -63,44 +68,29 @@ def decide(condition: Condition, seed: int = 0, seconds: float = TIMEOUT_SECONDS
 
 def find_model(formulas: Iterable[z3.BoolRef], seed: int = 0, seconds: float = TIMEOUT_SECONDS) -> z3.ModelRef | None:
     """Return a model of the formulas, which shows that they are consistent, or None if Z3 finds none."""
-    solver = _fresh_solver(formulas, seed, seconds)
     try:
-        return solver.model() if has_model(solver) else None
+        return _solve(tuple(formulas), seed, seconds)
     except Undecided:
         return None
 
 
-def render_smtlib(*formulas: z3.BoolRef) -> str:
-    """Return the SMT-LIB 2 commands that declare the symbols of the formulas and assert the formulas."""
-    solver = z3.Solver()
-    solver.add(*formulas)
-    lines = solver.to_smt2().splitlines()
-    text = "\n".join(line for line in lines if not line.startswith((";", "(set-info", "(check-sat")))
-    # Z3 prints a name such as M' without the quotes that the standard requires.
-    return re.sub(r"\|[^|]*\||([^\s()|']+'[^\s()|]*)", lambda found: f"|{found[1]}|" if found[1] else found[0], text)
+def _solve(formulas: Sequence[z3.BoolRef], seed: int, seconds: float) -> z3.ModelRef | None:
+    """Return a model of the formulas, or None if they are unsatisfiable. Raises Undecided if every attempt fails."""
+    for offset, share in ATTEMPTS:
+        solver = _fresh_solver(formulas, seed + offset, seconds * share)
+        try:
+            return solver.model() if has_model(solver) else None
+        except Undecided as error:
+            reason = str(error)
+    raise Undecided(reason)
 
 
 def _fresh_solver(formulas: Iterable[z3.BoolRef], seed: int, seconds: float) -> z3.Solver:
     """Return a solver for the formulas in a new Z3 context. Z3 numbers terms in order of creation, so in a shared
-    context the time of a proof would depend on earlier queries."""
+    context the time of a proof would depend much more on earlier queries."""
     context = z3.Context()
     solver = z3.Solver(ctx=context)
-    solver.set("timeout", int(seconds * 1000))
+    solver.set("timeout", max(1, int(seconds * 1000)))
     solver.set("random_seed", seed)
-    for formula in formulas:
-        solver.add(_copy_through_text(formula).translate(context))
+    solver.add(*(formula.translate(context) for formula in formulas))
     return solver
-
-
-_PARSING_CONTEXT = z3.Context()
-
-
-@lru_cache(maxsize=1024)
-def _copy_through_text(formula: z3.BoolRef) -> z3.AstVector:
-    """Return the formula, printed and parsed again in a context in which no solver ever runs.
-
-    `translate` takes along the counter from which a context names fresh constants, and each query in the default
-    context, such as one of bounded model checking, advances it. Other names lead Z3 into another search, which can
-    turn a proof of milliseconds into one of minutes.
-    """
-    return z3.parse_smt2_string(render_smtlib(formula), ctx=_PARSING_CONTEXT)

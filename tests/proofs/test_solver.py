@@ -120,15 +120,20 @@ def test_an_undecided_condition_leaves_its_theorem_open():
     assert (Prover((0,), seconds=0.1).prove(claim).verdict, Prover(()).prove(claim).verdict) == ("open", "open")
 
 
-def test_the_names_that_a_solver_invents_do_not_depend_on_earlier_queries():
-    """With other names, Z3 needs minutes instead of milliseconds for some conditions of serialised broadcast."""
+@pytest.mark.parametrize(("failures", "verdict"), [(2, "proved"), (3, "open")])
+def test_a_query_that_times_out_is_started_again_twice(monkeypatch, failures, verdict):
+    solvers = []
 
-    def invent_name():
-        return str(z3.FreshBool(ctx=find_model([z3.Int("x") > 0]).ctx))
+    def time_out_at_first(solver):
+        solvers.append(solver)
+        if len(solvers) <= failures:
+            raise Undecided("timeout")
+        return has_model(solver)
 
-    before = invent_name()
-    z3.FreshBool()
-    assert invent_name() == before
+    monkeypatch.setattr("precede.proofs.framework.conditions.has_model", time_out_at_first)
+    x = z3.Int("x")
+    assert decide(Condition("", (x > 1,), x > 0)).verdict == verdict
+    assert len(solvers) == 3
 
 
 def test_an_optimum_is_not_called_unique_if_the_solver_gives_up(monkeypatch):
