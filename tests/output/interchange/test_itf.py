@@ -173,8 +173,12 @@ def test_a_file_that_is_not_a_trace_is_refused_in_one_line(text, code, said, tmp
 def test_a_file_that_another_tool_has_written_again_is_read(kind):
     trace = sample_trace(kind)
     again = itf_py.trace_to_json(itf_py.trace_from_json(json.loads(to_itf(trace))))
-    assert again["states"] != json.loads(to_itf(trace))["states"]  # it writes integers in its own way
     assert trace_from_precede_itf(json.loads(json.dumps(again))) == trace
+
+    def reverse_set(value):  # the tool writes a set in the order of its hashes, which may happen to be ours
+        return {"#set": value["#set"][::-1]} if "#set" in value else value
+
+    assert trace_from_precede_itf(json.loads(json.dumps(again), object_hook=reverse_set)) == trace
 
 
 def test_a_violation_that_the_run_does_not_have_is_refused():
