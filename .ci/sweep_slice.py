@@ -92,7 +92,7 @@ def main() -> int:
     """Run the slice, and return the exit code."""
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--seed", default=current_commit(), help="default: the first 12 digits of the commit")
-    parser.add_argument("--seconds", type=float, default=120, help="the whole budget (default: 120)")
+    parser.add_argument("--seconds", type=float, default=180, help="the whole budget (default: 180)")
     parser.add_argument("--test-seconds", type=float, default=75, help="the budget of one test (default: 75)")
     parser.add_argument("--jobs", type=int, default=2, help="tests at a time (default: 2)")
     options, selection = parser.parse_known_args()
