@@ -28,8 +28,9 @@ from .execution_analysis import link_handlers
 from .message_pairs import EventOrder, Pairing
 from .tables import DELIVER, SEND, shorten
 
-MAX_CONTEXT_EVENTS = 24
-"""The most events to show in addition to those of the violation itself."""
+MAX_CONTEXT_EVENTS = 12
+"""The most events to show in addition to those of the violation itself. Where more lie between these, none is shown:
+the arrows of a busy system would hide the violation, and a part of them would show delivered messages as in transit."""
 MAX_PROCESSES = 12
 MAX_SCANNED_EVENTS = 2000
 
@@ -128,7 +129,8 @@ def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
 def _select_excerpt(
     execution: Execution, paired: Pairing, order: EventOrder, scene: Scene, context: int
 ) -> tuple[list[int], list[int]]:
-    """Return the processes and ordered events to draw: those of the scene's messages, and up to `context` others."""
+    """Return the processes and ordered events to draw: those of the scene's messages, and those in between if they
+    are at most `context`."""
     copies = {m: paired.copies(m) for m in scene.messages}
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
     receivers = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
@@ -138,18 +140,20 @@ def _select_excerpt(
     own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
     ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})
     # The context is what the same processes send to each other in between, and the deliveries of that.
-    chosen, sent, count = set(ranks), set(scene.messages), 0
+    chosen, sent = set(ranks), set(scene.messages)
     for rank in range(ranks[0], min(ranks[-1], ranks[0] + MAX_SCANNED_EVENTS)):
         e = int(order.events[rank])
         m, p = int(execution.message[e]), int(execution.process[e])
-        if rank in chosen or count >= context or p not in involved:
+        if rank in chosen or p not in involved:
             continue
         if paired.role[e] == SEND and any(d in involved for d in paired.destinations(m)):
             sent.add(m)
         elif paired.role[e] != DELIVER or m not in sent:
             continue
         chosen.add(rank)
-        count += 1
+        if len(chosen) > len(ranks) + context:
+            chosen = set(ranks)
+            break
     return involved, [int(order.events[rank]) for rank in sorted(chosen)]
 
 

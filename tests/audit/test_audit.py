@@ -16,6 +16,7 @@ import pyarrow as pa
 import pytest
 from pyarrow import parquet
 
+from precede import audit
 from precede.checker.audit import log_generator, runner
 from precede.checker.audit.readers.shiviz import KNOWN_PARSERS
 from precede.checker.audit.sources import ReadOptions
@@ -248,3 +249,12 @@ def test_the_order_of_many_executions_does_not_decide_which_are_shown(tmp_path, 
         result = runner.run_audit(request, lambda text: None)
         assert [document["execution"] for document in result.documents] == ["p", "q"]
         assert {name: len(traces) for name, traces in result.traces.items()} == {"p": 2}
+
+
+@pytest.mark.parametrize(("others", "steps"), [(0, 4), (6, 16), (7, 4), (100, 4)])
+def test_a_diagram_has_all_events_around_its_violation_or_none(tmp_path, others, steps):
+    between = [event for n in range(others) for event in (("b", "send", f"m{n}"), ("a", "deliver", f"m{n}"))]
+    events = [("a", "send", "x"), ("a", "send", "y"), *between, ("b", "deliver", "y"), ("b", "deliver", "x")]
+    records = ({"process": p, "event": kind, "id": id, "time": time} for time, (p, kind, id) in enumerate(events))
+    trace = audit(write_log(tmp_path, "\n".join(map(json.dumps, records)))).trace
+    assert len(trace.steps) == steps
