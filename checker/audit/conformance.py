@@ -50,7 +50,7 @@ def load_replayable_model(algorithm: ModelChoice) -> LoadedModel:
     if not loaded.model.direct or loaded.model.semantic:
         raise UsageError(
             f"--model {algorithm.name}: a log does not show this model's own steps (signals, buffers, relays, "
-            "declared dependencies); choose one that delivers a packet when it takes it, such as ks, rst, ses or bss"
+            "declared dependencies); leave out --model, and the audit still checks the order of the deliveries"
         )
     return loaded
 
