@@ -71,7 +71,8 @@ class Checked(str):
     """The result of `check`. It is true if the properties hold.
 
     As a string it is the output of the command, so `assert result.holds, result` shows the counterexample. Each field
-    of the JSON is an attribute; the fields depend on the mode, and only the common ones are typed here.
+    of the JSON is an attribute; the fields depend on the engine and the kind of search, and only the common ones are
+    typed here.
     """
 
     result: Any

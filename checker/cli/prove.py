@@ -50,7 +50,7 @@ def prove(
     MODEL is a built-in name or path/to/file.py:Class; precede finds the invariant by itself. The result is proved (exit
     code 0), violated (11, 12 or 13), open (3), or unsupported Python code (150).
 
-    CLAIM is an id such as C-KS-T4, whose proof was written by hand. All claims are decided when nothing is named. The
+    CLAIM is an id such as C-KS-T4, whose proof comes with precede. All claims are decided when nothing is named. The
     exit code is 0 when none is open, and 3 when one is or Ctrl-C ended the work.
     """
     if not any(map(_is_model_name, ids)):

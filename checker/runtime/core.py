@@ -73,9 +73,11 @@ class Core:
     once more for every full 4 KiB. Unacknowledged packets are resent after `resend_after` seconds. Give None for a
     transport that loses frames only when a connection breaks, and then call `resend`.
 
-    With `stored`, the node is durable: give the records that all `Output.changes` so far have left, or {} at first.
+    With `stored`, the node is durable. Keep a key-value store of records, and apply each `Output.changes` to it: that
+    maps a key to its new bytes, or to None to delete it. Pass the store's contents as `stored`, so {} at first.
     With `confirms`, which is the default for a durable node, a delivery counts against the limit until `confirm`.
-    `self_addressed` lets messages go to their own sender. `instance` replaces the random number of a new node.
+    `self_addressed` lets messages go to their own sender. A new node draws a random number, by which its peers notice
+    if it loses its state; `instance` fixes that number, for tests that must be repeatable.
 
     Raises SetupError, AlgorithmError, or StorageError for records of another node or version.
     """
