@@ -55,7 +55,7 @@ def compare_with_python(model, spoil=lambda protocol: None):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", LOOP_STYLES)
+@pytest.mark.parametrize("model", [*LOOP_STYLES, *REWRITTEN])
 def test_each_python_step_is_a_move_followed_by_iterations(model):
     assert compare_with_python(model).calls > 30
 

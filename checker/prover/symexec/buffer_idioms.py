@@ -62,6 +62,15 @@ def rewrite_buffer_searches(function: ast.FunctionDef) -> None:
                 block[i : i + 1] = [ast.fix_missing_locations(ast.copy_location(x, block[i])) for x in new]
 
 
+def find_queue_of_removal(node: ast.AST) -> ast.expr | None:
+    """If the node is what `del queue[i]` or `queue.pop(i)` was rewritten to, return the expression `queue`."""
+    match node:
+        case ast.Call(ast.Constant(function), [queue, *_]):
+            if isinstance(function, Intrinsic) and function.__name__ in ("remove_indexed", "pop_indexed"):
+                return queue
+    return None
+
+
 def _rewrite_loop(loop: ast.stmt, before: Block, function: ast.FunctionDef) -> Block:
     match loop:
         case ast.For(ast.Name(index), ast.Call(ast.Name("range"), [ast.Call(ast.Name("len"), [queue], [])], []), _, []):

@@ -29,6 +29,7 @@ from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import scopes, shapes
 from . import values as sym
+from .buffer_idioms import find_queue_of_removal
 from .collection_methods import APPENDING_METHODS, MUTATING_METHODS
 from .heap import CONSTANT, COPY_ADVICE, LOST, Sharing, Variables, Write, as_constant, find_sites
 from .intrinsics import Intrinsics
@@ -474,6 +475,8 @@ def mutated_names(*code: ast.AST) -> list[str]:
             targets.append(node.value)
         if isinstance(node, ast.AugAssign):
             targets.append(node.target)
+        if queue := find_queue_of_removal(node):
+            targets.append(queue)
     return [name for name in map(scopes.root_name, targets) if name]
 
 
