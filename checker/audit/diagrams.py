@@ -139,9 +139,12 @@ def _select_excerpt(
     own = [int(paired.send[m]) for m in scene.messages]
     own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
     ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})
+    alone = [int(order.events[rank]) for rank in ranks]
+    if ranks[-1] - ranks[0] > MAX_SCANNED_EVENTS:
+        return involved, alone
     # The context is what the same processes send to each other in between, and the deliveries of that.
     chosen, sent = set(ranks), set(scene.messages)
-    for rank in range(ranks[0], min(ranks[-1], ranks[0] + MAX_SCANNED_EVENTS)):
+    for rank in range(ranks[0], ranks[-1]):
         e = int(order.events[rank])
         m, p = int(execution.message[e]), int(execution.process[e])
         if rank in chosen or p not in involved:
@@ -152,8 +155,7 @@ def _select_excerpt(
             continue
         chosen.add(rank)
         if len(chosen) > len(ranks) + context:
-            chosen = set(ranks)
-            break
+            return involved, alone
     return involved, [int(order.events[rank]) for rank in sorted(chosen)]
 
 

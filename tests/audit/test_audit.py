@@ -251,9 +251,12 @@ def test_the_order_of_many_executions_does_not_decide_which_are_shown(tmp_path, 
         assert {name: len(traces) for name, traces in result.traces.items()} == {"p": 2}
 
 
-@pytest.mark.parametrize(("others", "steps"), [(0, 4), (6, 16), (7, 4), (100, 4)])
-def test_a_diagram_has_all_events_around_its_violation_or_none(tmp_path, others, steps):
-    between = [event for n in range(others) for event in (("b", "send", f"m{n}"), ("a", "deliver", f"m{n}"))]
+@pytest.mark.parametrize(("near", "far", "steps"), [(0, 0, 4), (6, 0, 16), (7, 0, 4), (1, 900, 6), (1, 1100, 4)])
+def test_a_diagram_has_all_events_around_its_violation_or_none(tmp_path, near, far, steps):
+    """`near` messages pass between the processes of the violation, and meanwhile `far` ones between two others."""
+    between = [("b", "send", f"m{n}") for n in range(near)]
+    between += [event for n in range(far) for event in (("c", "send", f"f{n}"), ("d", "deliver", f"f{n}"))]
+    between += [("a", "deliver", f"m{n}") for n in range(near)]
     events = [("a", "send", "x"), ("a", "send", "y"), *between, ("b", "deliver", "y"), ("b", "deliver", "x")]
     records = ({"process": p, "event": kind, "id": id, "time": time} for time, (p, kind, id) in enumerate(events))
     trace = audit(write_log(tmp_path, "\n".join(map(json.dumps, records)))).trace
