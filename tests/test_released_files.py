@@ -15,10 +15,11 @@ RELEASED = Path(__file__).parent / "released"
 FREE_FIELDS = {"tool", "seconds", "processor_seconds", "peak_memory_bytes", "note", "notes", "file"}
 """Fields that may differ between releases: the version, measurements, text for people, and where a source lies."""
 
-since_f77ba0f7 = pytest.mark.parametrize("in_copy_of_samples", ["f77ba0f7"], indirect=True)
+since_f77ba0f7 = pytest.mark.parametrize("in_copy_of_samples", ["f77ba0f7", "39dc329b"], indirect=True)
+since_39dc329b = pytest.mark.parametrize("in_copy_of_samples", ["39dc329b"], indirect=True)
 
 
-@pytest.fixture(autouse=True, params=["90b4871", "f77ba0f7"])
+@pytest.fixture(autouse=True, params=["90b4871", "f77ba0f7", "39dc329b"])
 def in_copy_of_samples(request, tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(RELEASED / request.param, tmp_path / "samples"))
 
@@ -67,6 +68,19 @@ def test_a_trace_of_a_reading_or_of_replicas_replays(arguments, capsys):
     assert "is still violated" in capsys.readouterr().out
 
 
+@since_39dc329b
+@pytest.mark.parametrize("trace", ["sa-trace.json", "sa-default-trace.json", "null-trace.json"])
+def test_a_trace_replays_with_the_parameters_that_it_was_recorded_with(trace, capsys):
+    assert run(["trace", "replay", trace]) == 0
+    assert "is still violated" in capsys.readouterr().out
+
+
+@since_39dc329b
+def test_an_audit_of_sequence_numbers_keeps_its_fields_and_values():
+    new = run_for_json("audit", "sequence.ndjson", "--sequence", "offset", "--key", "key")
+    assert find_changed_fields(json.loads(Path("sequence-result.json").read_text()), new) <= FREE_FIELDS
+
+
 @since_f77ba0f7
 def test_a_trace_of_tlc_is_shown(capsys):
     assert run(["trace", "show", "tla-trace.json"]) == 0
@@ -90,6 +104,8 @@ def test_an_exported_program_runs_without_a_warning():
     "f77ba0f7-silence.json-check cykas --silence 2",
     "f77ba0f7-theorem.json-prove bss",
     "90b4871-theorem.json-prove bss",
+    "39dc329b-silence.json-check cykas --silence 2",
+    "39dc329b-theorem.json-prove bss",
 )
 @pytest.mark.parametrize(
     ("file", "command"),

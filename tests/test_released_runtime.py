@@ -1,0 +1,63 @@
+"""Tests that nodes which release 39dc329b stopped with messages in flight go on today.
+
+In every sample, process 1 has asked 2 and 3, and 2 has answered. Process 3 has received only the answer.
+"""
+
+import asyncio
+import json
+import shutil
+import socket
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+import pytest
+
+from precede.runtime import connect
+from tests.common.support.cores import Group
+
+SAMPLES = Path(__file__).parent / "released" / "39dc329b"
+CORES = json.loads((SAMPLES / "runtime-cores.json").read_text())
+PEERS = {1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003"}
+"""The addresses that the stored nodes know each other by. The tests listen on free ports instead."""
+
+
+@pytest.mark.parametrize("model", CORES)
+def test_stored_records_and_frames_in_flight_deliver_every_message_once(model, monkeypatch):
+    monkeypatch.chdir(SAMPLES)
+    sample, group = CORES[model], Group(model, durable=True)
+    group.frames = [(sender, receiver, bytes.fromhex(frame)) for sender, receiver, frame in sample["frames"]]
+    for process in group.members:
+        group.disks[process] = {key: bytes.fromhex(text) for key, text in sample["records"][str(process)].items()}
+        group.start(process)
+    group.run_until_quiet()
+    delivered = {
+        process: [tuple(each) for each in sample["delivered"][str(process)]] + [each[:2] for each in deliveries]
+        for process, deliveries in group.deliveries.items()
+    }
+    at_3 = [(2, 1), (1, 1)] if model == "null" else [(1, 1), (2, 1)]
+    assert delivered == {1: [(2, 1)], 2: [(1, 1)], 3: at_3}
+
+
+async def start_nodes(stack, folder, members):
+    """Start these members from their files in `folder`, on free ports, and return them by number."""
+    sockets = {me: stack.enter_context(socket.create_server(("127.0.0.1", 0))) for me in PEERS}
+    addresses = {me: f"127.0.0.1:{each.getsockname()[1]}" for me, each in sockets.items()}
+    nodes = {}
+    for me in members:
+        via = {peer: address for peer, address in addresses.items() if peer != me}
+        files = {"path": folder / f"{me}.db", "log": folder / f"{me}.ndjson"}
+        node = connect("ks", me=me, peers=PEERS, listen=sockets[me], via=via, linger=0.2, **files)
+        nodes[me] = await stack.enter_async_context(node)
+    return nodes
+
+
+def test_stored_nodes_deliver_the_question_before_the_answer(tmp_path):
+    folder = shutil.copytree(SAMPLES / "nodes", tmp_path / "nodes")
+
+    async def receive_at_3():
+        async with asyncio.timeout(60), AsyncExitStack() as stack:
+            nodes = await start_nodes(stack, folder, PEERS)
+            return [(await nodes[3].receive()).payload for _ in range(2)]
+
+    assert asyncio.run(receive_at_3()) == [b"question", b"answer"]
+    assert (folder / "1.ndjson").read_text().startswith((SAMPLES / "nodes" / "1.ndjson").read_text())
