@@ -128,7 +128,8 @@ class Model:
     size: ClassVar[str] = ""
     """The size of the control information of one packet, as a formula."""
     claims: ClassVar[tuple[str, ...]] = ("CausalOrder", "Delivery")
-    """The names of the properties that the paper claims. precede judges these unless the user names others."""
+    """The names of the properties that the paper claims. precede checks these unless the user names others. It adds
+    CausalOrder to the claims of a built-in model, also where a subclass inherits them."""
     channel: ClassVar[str] = "unordered"
     """The weakest channel that the algorithm is made for: unordered, fifo, fifo-delivery, fifo-arrival, rendezvous."""
     direct: ClassVar[bool] = True

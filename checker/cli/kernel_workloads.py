@@ -15,7 +15,7 @@ from typing import Any
 COMMANDS = (
     "check ks --sends 2",
     "check ks --sends 2 --symmetry",
-    "check null --sends 2",
+    "check null --sends 2 --property Delivery --property NoNeedlessDelay",
     "check ses --sends 2 --engine states",
     "check ks-lookahead --sends 2 --channel fifo",
     "check null --sends 3 --property CausalOrder",
@@ -30,7 +30,7 @@ COMMANDS = (
     "check ks --sends 2 --engine states --search random --walks 10",
     "check ks --sends 2 --engine states --fingerprints",
     "check ks --sends 2 --engine states --symmetry",
-    "check null --sends 2 --engine states --symmetry",
+    "check null --sends 2 --engine states --symmetry --property Delivery --property NoNeedlessDelay",
     "check ks --scenario script",
     "audit log",
     "audit spans",
@@ -70,7 +70,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield exercise_streaks
     yield exercise_digest_hash
     yield exercise_page_touching
-    yield partial(run_command, "check null --sends 4 --engine states")  # with large levels
+    yield partial(run_command, "check null --sends 4 --engine states --property Delivery")  # with large levels
 
 
 def run_workloads(after: Callable[[], object]) -> None:

@@ -41,6 +41,7 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
 
 def _describe_model(name: str, model: Any) -> dict[str, Any]:
     """Return the JSON object of one model."""
+    from precede.checker.core.properties import default_properties
     from precede.checker.paper_properties import CLAIMS
 
     return {
@@ -52,7 +53,7 @@ def _describe_model(name: str, model: Any) -> dict[str, Any]:
         "load": model.load,
         "channel": model.channel,
         "size": model.size,
-        "checked": list(model.claims),
+        "checked": list(default_properties(model)),
         "default_sends": TOTAL_ORDER_SENDS
         if "TotalOrder" in model.claims
         else SMALLER_DEFAULT_SENDS.get(name, DEFAULT_SENDS),

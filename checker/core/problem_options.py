@@ -105,8 +105,8 @@ class ProblemOptions:
     )
     properties: tuple[Property, ...] = option(
         (),
-        "A property, or path.py:name for your own; may be repeated.  [default: what the source claims, and with "
-        "faults Delivery and Integrity]",
+        "A property, or path.py:name for your own; may be repeated.  [default: what the model claims; CausalOrder, "
+        "unless your own class leaves it out; with faults also Delivery and Integrity]",
         metavar="NAME",
         section=Section.MODEL,
         keyword="property",

@@ -165,12 +165,12 @@ def select_properties(
 ) -> tuple[str | UserProperty, ...]:
     """Resolve `specs`: built-in names, claim ids such as C-KS-L1, path/to/file.py:function, or functions.
 
-    Without `specs`, return the properties that the model claims, plus `FAULT_PROPERTIES` if `faulty`. `name` is the
+    Without `specs`, return the model's `default_properties`, plus `FAULT_PROPERTIES` if `faulty`. `name` is the
     model's name. Results are keyed by name, so each property gets a unique one, also among those in `beside`. Raises
     UsageError (no such property) or SpecificationError (the object cannot be a property).
     """
     if not specs:
-        return tuple(dict.fromkeys((*_claimed_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
+        return tuple(dict.fromkeys((*default_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
     for_programs = {NO_FAILURE: NO_FAILURE_PROPERTY} if isinstance(model, ExternalProgram) else {}
     named = {
         s: for_programs.get(s) or _find_claim(s, name) or _resolve_property(s) for s in specs if isinstance(s, str)
@@ -230,8 +230,28 @@ def decode_program_value(value: Any) -> Any:
     return tuple(map(decode_program_value, value)) if type(value) is tuple else value
 
 
+def default_properties(model: Model) -> tuple[str, ...]:
+    """Return the properties that every job checks or proves of a model, unless the user names others.
+
+    These are its `claims`, and CausalOrder. Only `claims` that the user wrote can leave out CausalOrder. Those of a
+    built-in model such as `null` tell what its source promises, which is not the question that the user asks.
+    Raises SpecificationError if `claims` is not a tuple of built-in properties.
+    """
+    claims = _claimed_properties(model)
+    return claims if "CausalOrder" in claims or _has_user_claims(model) else ("CausalOrder", *claims)
+
+
+def _has_user_claims(model: Model) -> bool:
+    """Return whether the user wrote the `claims` of a model: in its class, in a base, or in the model that it wraps."""
+    owner = next(owner for owner in (model, *type(model).__mro__) if "claims" in vars(owner))
+    if owner is model or not owner.__module__.startswith("precede.models."):
+        return True
+    inner = getattr(model, "inner", None)  # a wrapper copies the claims of this model
+    return isinstance(inner, Model) and inner.claims == model.claims and _has_user_claims(inner)
+
+
 def _claimed_properties(model: Model) -> tuple[str, ...]:
-    claims, where = type(model).claims, f"{type(model).__name__}.claims"
+    claims, where = model.claims, f"{type(model).__name__}.claims"
     if not isinstance(claims, tuple) or not claims:
         raise SpecificationError(f"{where} is {claims!r}: give a tuple of names, such as ('CausalOrder', 'Delivery')")
     if unknown := [claim for claim in claims if claim not in BUILT_IN_PROPERTIES]:

@@ -10,18 +10,19 @@ Cases marked `sweep` are slow and run only with `-m sweep`.
 import pytest
 
 from precede import check
+from precede.models.catalog import CATALOG
 
 
 @pytest.mark.parametrize("model", ["abcast", "lamport"])
 def test_senders_deliver_their_own_broadcasts_in_the_common_order(model):
-    result = check(model, self="network", dests="broadcast")
+    result = check(model, self="network", dests="broadcast", property=CATALOG[model].claims)
     assert result.holds and not result.properties["TotalOrder"].note
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "states"), [("abcast", 152_709), ("lamport", 121_901)])
 def test_four_processes_agree_on_the_order(model, states):
-    result = check(model)
+    result = check(model, property=CATALOG[model].claims)
     assert (result.verdict, result.result.distinct_states) == ("holds", states)
 
 

@@ -158,7 +158,7 @@ def test_fingerprints_leave_agreement_open_where_there_are_cycles():
 
 
 def test_the_verdict_says_when_causal_order_was_not_checked():
-    assert check("null", sends=2).splitlines()[1].endswith("; CausalOrder was not checked")
+    assert check("null", sends=2, property="Delivery").splitlines()[1].endswith("; CausalOrder was not checked")
     assert "not checked" not in check("rst", sends=2)
 
 

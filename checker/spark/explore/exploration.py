@@ -89,14 +89,16 @@ def describe_problem(
 def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem, tuple[str, ...]]:
     """Return the problem with the properties of the exploration to resume, and a note if defaults are missing.
 
-    Before version 0.2.0, faults did not add Delivery and Integrity to the default properties.
+    Before version 0.2.0, faults did not add Delivery and Integrity to the default properties. Before 0.8.0,
+    CausalOrder was not among those of a built-in model that does not claim it.
     """
     if not (out / "exploration.json").is_file():
         return problem, ()
     stored = read_problem(out).get("properties")
     names = [property_name(item) for item in problem.properties]
-    # Adapt only if the stored list is ours without some fault properties; the folder rejects any other difference.
-    if not isinstance(stored, list) or [n for n in names if n in stored or n not in FAULT_PROPERTIES] != stored:
+    # Adapt only if the stored list is ours without some of these; the folder rejects any other difference.
+    added = {*FAULT_PROPERTIES, *({"CausalOrder"} - {*problem.calls.model.claims})}
+    if not isinstance(stored, list) or [n for n in names if n in stored or n not in added] != stored:
         return problem, ()
     omitted = [name for name in names if name not in stored]
     kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in stored)
