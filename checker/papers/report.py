@@ -53,8 +53,17 @@ def summary_table(rows: Sequence[DecidedRow]) -> list[list[Cell]]:
         engines = ", ".join(decided.engines)
         if decided.deciding and not decided.whole:
             engines += " (a part)"
-        lines.append([decided.row.id, decided.row.about, verdict, steps, engines, f"{decided.seconds:.2f} s"])
+        lines.append([decided.row.id, decided.row.about, verdict, steps, engines, _format_time(decided.carried)])
     return lines
+
+
+def _format_time(evidence: Sequence[EvidenceResult]) -> str:
+    """Return the engines' time for this evidence, and say if results come from the cache."""
+    computed = [executed.result for executed in evidence if not executed.result.is_cached]
+    seconds = f"{sum(result.seconds for result in computed):.2f} s"
+    if len(computed) == len(evidence):
+        return seconds
+    return f"partly cached, {seconds}" if computed else "cached"
 
 
 def detail_lines(decided: DecidedRow) -> Iterator[str]:
@@ -105,7 +114,7 @@ def _format_outcomes(executed: EvidenceResult) -> str:
         outcomes += " (with the repair)"
     elif evidence.other_reading:
         outcomes += " (in another reading)"
-    return f"{executed.result.engine}, {executed.result.seconds:.2f} s: {outcomes}"
+    return f"{executed.result.engine}, {_format_time([executed])}: {outcomes}"
 
 
 def verdicts_to_json(
@@ -171,4 +180,5 @@ def evidence_to_json(executed: EvidenceResult) -> dict[str, Any]:
         "expected": {name: expected.text for name, expected in evidence.expect.items()},
         "explanations": {name: outcome.explanation for name, outcome in executed.outcomes.items()},
         "seconds": round(result.seconds, 3),
+        "cached": result.is_cached,
     }

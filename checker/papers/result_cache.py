@@ -1,7 +1,7 @@
 """A file cache of task results (--keep), so that a later command resumes an interrupted one and repeats no task.
 
-An entry is valid only for the same task, sources and libraries, and only if this user wrote it on this machine: each is
-signed with a secret from the user's cache folder. All other entries are ignored.
+An entry is valid only for the same task with the same `dependencies`, and only if this user wrote it on this machine:
+each is signed with a secret from the user's cache folder. All other entries are ignored.
 """
 
 from __future__ import annotations
@@ -10,25 +10,33 @@ import hashlib
 import hmac
 import json
 import os
-import platform
 import secrets
 from collections.abc import Sequence
 from contextlib import suppress
-from importlib.metadata import version
+from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
-from precede import checker, models, proofs, tla
 from precede.checker.core.trace import Trace
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import read_bytes, require_writable
 from precede.checker.support.portable import user_cache
-from precede.checker.support.version import VERSION
+from .dependencies import hash_dependencies
 from .tasks import Task, TaskContext, TaskResult, deserialize_result, serialize_result
 
 HEADER = '{"format": "precede-kept-runs", "version": 1}'
 MAX_FILE_BYTES = 2**28
-LIBRARIES = ("numpy", "llvmlite", "z3-solver", "pyspark")
 SECRET_BYTES = 32
+
+
+class _Entry(NamedTuple):
+    """One line of the file: the hash of a task, the checked property names, the hash of what their outcomes depend on,
+    and the serialised result."""
+
+    key: str
+    names: list[str]
+    dependencies: str
+    result: str
 
 
 class ResultCache:
@@ -44,10 +52,10 @@ class ResultCache:
             raise UsageError(f"--keep {path}: this file holds something else; name a new one")
         self._path = path
         self._secret = _load_secret()
-        self._sources = _hash_sources()
-        self._entries: dict[str, list[tuple[list[str], str]]] = {}
-        for key, names, text in filter(None, map(self._parse_entry, lines[1:])):
-            self._entries.setdefault(key, []).append((names, text))
+        self._dependencies: dict[tuple[str, ...], str] = {}
+        self._entries: dict[str, list[_Entry]] = {}
+        for entry in filter(None, map(self._parse_entry, lines[1:])):
+            self._entries.setdefault(entry.key, []).append(entry)
         if not any(lines):
             self._append(HEADER)
         elif lines[-1]:  # the last command was killed while writing
@@ -55,28 +63,37 @@ class ResultCache:
 
     def get(self, task: Task, names: Sequence[str], context: TaskContext) -> TaskResult | None:
         """Return the cached result of a task if it covers all these property names; else None."""
-        for cached_names, text in reversed(self._entries.get(self._cache_key(task, context), ())):
-            if set(names) <= set(cached_names):
-                return deserialize_result(text, lambda name: recompute_trace(task, name, context))
+        key = self._cache_key(task, context)
+        self._hash_dependencies(key, task, names)  # now, since the sources may be edited during a long run
+        for entry in reversed(self._entries.get(key, ())):
+            if set(names) <= set(entry.names) and entry.dependencies == self._hash_dependencies(key, task, entry.names):
+                result = deserialize_result(entry.result, lambda name: recompute_trace(task, name, context))
+                return replace(result, is_cached=True)
         return None
 
     def put(self, task: Task, names: Sequence[str], context: TaskContext, result: TaskResult) -> None:
         """Append the result of a task to the file immediately."""
-        text = json.dumps([self._cache_key(task, context), list(names), serialize_result(result)])
+        key = self._cache_key(task, context)
+        text = json.dumps(_Entry(key, list(names), self._hash_dependencies(key, task, names), serialize_result(result)))
         self._append(json.dumps([text, self._sign(text)]))
 
+    def _hash_dependencies(self, key: str, task: Task, names: Sequence[str]) -> str:
+        """Return the hash of the task's dependencies as they were when it was first asked for."""
+        if (key, *names) not in self._dependencies:
+            self._dependencies[key, *names] = hash_dependencies(task, names)
+        return self._dependencies[key, *names]
+
     def _cache_key(self, task: Task, context: TaskContext) -> str:
-        text = repr((self._sources, task.key, context.seeds))
+        text = repr((task.key, context.seeds))
         return hashlib.sha256(text.encode()).hexdigest()
 
-    def _parse_entry(self, line: bytes) -> tuple[str, list[str], str] | None:
-        """Parse a line into (key, names, serialised result). Return None unless its signature is valid."""
+    def _parse_entry(self, line: bytes) -> _Entry | None:
+        """Parse a line. Return None unless it is an entry with a valid signature."""
         try:
             text, signature = json.loads(line)
             if not hmac.compare_digest(self._sign(text), signature):
                 return None
-            key, names, result = json.loads(text)
-            return key, names, result
+            return _Entry(*json.loads(text))
         except (ValueError, TypeError, AttributeError, RecursionError):
             return None
 
@@ -96,17 +113,6 @@ def recompute_trace(task: Task, name: str, context: TaskContext) -> Trace:
     trace = task.run((name,), context).outcomes[name].trace
     assert trace is not None, f"{task.key}: {name} is no longer refuted"
     return trace()
-
-
-def _hash_sources() -> str:
-    """Return a digest of everything that results depend on: precede's files, Python and the libraries."""
-    total = hashlib.sha256(repr((VERSION, platform.python_version(), *map(version, LIBRARIES))).encode())
-    for package in (models, checker, proofs, tla):
-        root = Path(next(iter(package.__path__)))
-        for path in sorted(root.rglob("*")):
-            if path.is_file() and "__pycache__" not in path.parts:
-                total.update(f"{path.relative_to(root)}\0{path.stat().st_size}\0".encode() + path.read_bytes())
-    return total.hexdigest()
 
 
 def _load_secret() -> bytes:

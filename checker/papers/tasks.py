@@ -53,6 +53,7 @@ class TaskResult:
     """The result of one task: its outcomes by property name, with their bound and assumptions.
 
     `bound` is None if they hold for any number of processes; `stopped` is the reason if the task ended early.
+    `is_cached` says that an earlier command computed the result, in `seconds`.
     """
 
     engine: str
@@ -61,6 +62,7 @@ class TaskResult:
     seconds: float
     assumptions: tuple[str, ...] = ()
     stopped: str | None = None
+    is_cached: bool = False
 
 
 def serialize_result(result: TaskResult) -> str:

@@ -156,7 +156,7 @@ def test_the_cache_is_valid_only_for_the_same_sources_and_user(asked, tmp_path, 
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "other"))
     decide()
     assert len(asked) == 3
-    monkeypatch.setattr("precede.checker.papers.result_cache.VERSION", "another")
+    monkeypatch.setattr("precede.checker.papers.dependencies.VERSION", "another")
     decide()
     assert len(asked) == 4
 
@@ -177,9 +177,12 @@ def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypa
         assert run([*command, str(tmp_path / "a")]) == 3
     assert "incomplete: interrupted; 2 of 3 rows were decided" in capsys.readouterr().out
     assert run([*command, str(tmp_path / "b")]) == 0
-    assert "2 of 3 runs were taken from" in capsys.readouterr().out
+    printed = capsys.readouterr().out
+    assert "2 of 3 runs were taken from" in printed and printed.count(" cached\n") == 2
     assert len(asked) == 3
-    assert [row["verdict"] for row in json.loads((tmp_path / "b").read_text())["rows"]] == ["holds up to"] * 3
+    decided = json.loads((tmp_path / "b").read_text())["rows"]
+    assert [row["verdict"] for row in decided] == ["holds up to"] * 3
+    assert [row["evidence"][0]["cached"] for row in decided] == [True, True, False]
 
 
 def test_a_file_that_is_not_a_cache_is_not_overwritten(tmp_path, capsys):

@@ -86,5 +86,6 @@ VERDICTS = Format(
         "rows[].evidence[].expected": (dict[str, str], "the outcomes that the registry expects"),
         "rows[].evidence[].explanations": (dict[str, str], "an explanation of each outcome"),
         "rows[].evidence[].seconds": (float, "time of the engine"),
+        "rows[].evidence[].cached": (Added[bool], "whether the result and its time come from the file of --keep"),
     },
 )

@@ -1,0 +1,134 @@
+"""What the result of a task depends on, apart from its options: source files, models, and the versions of tools.
+
+The cache of `--keep` stores each result with a hash of these, so that an edit repeats only the tasks that it can
+affect. Whole files are hashed. A test traces tasks of each kind, and fails if one runs a file that is not listed here.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import platform
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import cache
+from importlib.metadata import version
+from pathlib import Path
+from typing import NamedTuple
+
+from precede.checker.core.claims import CLAIMS_PACKAGE, load_claims
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.loading.digest import model_digest
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.java import select_jar
+from precede.checker.support.version import VERSION
+from . import engine_tasks
+from .import_graph import PACKAGE_FOLDERS, collect_files
+from .tasks import Task
+
+TASK_FILES = frozenset(Path(__file__).with_name(name) for name in ("engine_tasks.py", "session.py", "tasks.py"))
+"""The code that runs every task. It imports all engines, so its imports are not followed."""
+SEARCH_MODULES = ("search.dispatch", "render.report")
+SEARCH_LIBRARIES = ("numpy", "llvmlite")
+
+
+class Dependencies(NamedTuple):
+    """The files of precede that a task can run or read, the models that it checks, and the tools with versions."""
+
+    files: frozenset[Path]
+    models: tuple[LoadedModel, ...]
+    tools: tuple[str, ...]
+
+
+def hash_dependencies(task: Task, names: Sequence[str]) -> str:
+    """Return a hash that changes with anything that the task's outcomes for these property names depend on."""
+    files, models, tools = find_dependencies(task, names)
+    digests = [model_digest(loaded.model) for loaded in models]
+    text = repr((VERSION, platform.python_version(), tools, digests, _hash_files(files)))
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def find_dependencies(task: Task, names: Sequence[str]) -> Dependencies:
+    """Return what the task's outcomes for these property names depend on."""
+    found = _find_by_kind(task)
+    lemmas = _collect_files((CLAIMS_PACKAGE,)) if found.models and load_claims().keys() & names else frozenset()
+    return found._replace(files=found.files | lemmas | TASK_FILES)
+
+
+def _find_by_kind(task: Task) -> Dependencies:
+    match task:
+        case engine_tasks.CheckTask():
+            return _for_search([task.problem.calls.loaded])
+        case engine_tasks.BehaviourTask():
+            return _for_search([task.problem.calls.loaded, task.against.calls.loaded])
+        case engine_tasks.DirectedSearchTask():
+            return _for_search([task.problem.calls.loaded], "search.directed.driver")
+        case engine_tasks.StarvationTask():
+            return _for_search([task.problem.calls.loaded], "analyses.starvation")
+        case engine_tasks.SizesTask():
+            return _for_search([task.problem.calls.loaded], "analyses.sizes")
+        case engine_tasks.CompareTask():
+            return _for_search(task.models, "analyses.comparison")
+        case engine_tasks.BmcTask():
+            return _for_search([task.calls.loaded], "prover.bmc", tools=[_describe_library("z3-solver")])
+        case engine_tasks.MinimalityTask():
+            return _for_search([task.calls.loaded], "prover.minimality", tools=[_describe_library("z3-solver")])
+        case engine_tasks.ProveTask():
+            return _for_written_proofs(task.ids)
+        case engine_tasks.ModelProofTask():
+            return _for_any_model("api.proof", tools=[_describe_library("z3-solver")])
+        case engine_tasks.TlcTask():
+            found = _for_any_model("tlc.manifest_runs", tools=[_describe_tlc()])
+            return found._replace(files=found.files | _collect_files(("precede.tla",)))
+        case engine_tasks.StudyTask():
+            modules = ("simulation.claims", "simulation.job", "simulation.study_folder")
+            return _for_any_model(*modules, tools=[_describe_library(name) for name in ("pyspark", "scipy")])
+    raise TypeError(f"the dependencies of a {type(task).__name__} are not declared")
+
+
+def _for_search(models: Sequence[LoadedModel], *modules: str, tools: Sequence[str] = ()) -> Dependencies:
+    """Return the dependencies of a task that searches these models, and uses further modules of the checker."""
+    files = _collect_files(tuple(f"precede.checker.{module}" for module in (*SEARCH_MODULES, *modules)))
+    return Dependencies(files, tuple(models), (*map(_describe_library, SEARCH_LIBRARIES), *tools))
+
+
+def _for_any_model(*modules: str, tools: Sequence[str]) -> Dependencies:
+    """Return the dependencies of a task that loads its models by name, and so may use any of them."""
+    found = _for_search((), *modules, tools=tools)
+    models = PACKAGE_FOLDERS["precede.models"].glob("*.py")
+    return found._replace(files=found.files.union(models, _collect_files((CLAIMS_PACKAGE,))))
+
+
+def _for_written_proofs(ids: tuple[str, ...]) -> Dependencies:
+    """Return the dependencies of these theorems. A theorem imports those that it uses."""
+    from precede.proofs import catalog
+
+    wanted = {theorem.id for theorem in catalog.by_id(ids)}
+    modules = [module.__name__ for module in catalog.MODULES if any(one.id in wanted for one in module.THEOREMS)]
+    files = _collect_files((*modules, "precede.proofs.framework.prover"))
+    return Dependencies(files | {Path(catalog.__file__)}, (), (_describe_library("z3-solver"),))
+
+
+@cache
+def _collect_files(modules: tuple[str, ...]) -> frozenset[Path]:
+    return frozenset(collect_files(modules))
+
+
+@cache
+def _hash_files(files: frozenset[Path]) -> str:
+    """Hash the contents of the files, and their paths below the installed package."""
+    total, top = hashlib.sha256(), PACKAGE_FOLDERS["precede.checker"].parent
+    for file in sorted(files):
+        content = file.read_bytes()
+        total.update(f"{file.relative_to(top)}\0{len(content)}\0".encode() + content)
+    return total.hexdigest()
+
+
+@cache
+def _describe_library(name: str) -> str:
+    return f"{name} {version(name)}"
+
+
+def _describe_tlc() -> str:
+    with suppress(EnvironmentProblem, OSError):
+        return f"TLC {hashlib.sha256(select_jar().path.read_bytes()).hexdigest()}"
+    return "no TLC"
