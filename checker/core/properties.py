@@ -19,7 +19,9 @@ from typing import Any, NamedTuple
 
 from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
 from precede.models import Model, Packet, Signal
+from precede.models.attribute_uses import is_built_in_class
 from precede.models.catalog import CATALOG
+from precede.models.validation import suggest_property
 from .claims import load_claims
 from .external import NO_FAILURE, Body, ExternalProgram, ProgramState
 from .loading.user_code import (
@@ -243,8 +245,8 @@ def default_properties(model: Model) -> tuple[str, ...]:
 
 def _has_user_claims(model: Model) -> bool:
     """Return whether the user wrote the `claims` of a model: in its class, in a base, or in the model that it wraps."""
-    owner = next(owner for owner in (model, *type(model).__mro__) if "claims" in vars(owner))
-    if owner is model or not owner.__module__.startswith("precede.models."):
+    owner = next(base for base in type(model).__mro__ if "claims" in vars(base))
+    if "claims" in vars(model) or not is_built_in_class(owner):
         return True
     inner = getattr(model, "inner", None)  # a wrapper copies the claims of this model
     return isinstance(inner, Model) and inner.claims == model.claims and _has_user_claims(inner)
@@ -265,9 +267,8 @@ def _resolve_property(spec: str) -> str | UserProperty:
     if ":" in spec or spec.endswith(".py"):
         path, _, name = spec.rpartition(":") if ":" in spec else (spec, "", "")
         return _load_from_file(spec, path, name)
-    near = get_close_matches(spec.lower(), [name.lower() for name in BUILT_IN_PROPERTIES], 1, 0.5)
-    names = [name for name in BUILT_IN_PROPERTIES if name.lower() in near]
-    hint = f"did you mean {names[0]}?" if names else f"choose one of {', '.join(BUILT_IN_PROPERTIES)}."
+    near = suggest_property(spec)
+    hint = f"did you mean {near}?" if near else f"choose one of {', '.join(BUILT_IN_PROPERTIES)}."
     raise UsageError(
         f"no property is called {spec!r}: {hint} A property of your own is given as path/to/file.py:function"
     )

@@ -10,22 +10,17 @@ by their parameters, and by reading the model's bytecode for a use of the name (
 
 from __future__ import annotations
 
-import dis
 import inspect
-from collections.abc import Iterable, Iterator
-from itertools import pairwise
-from types import CodeType
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Model, Packet, Signal, Step
+from precede.models.attribute_uses import uses_attribute
+from precede.models.validation import HOOKS as HOOKS
 from .bounds import Bounds
-from .bytecode import reachable_code
 from .identity import Shape, deduplicate, freeze_snapshot, thaw
 from .incarnations import tag_of
-
-HOOKS = {"optional": ("state",), "recover": ("state",), "peer_crashed": ("state", "process")}
-"""The parameters of each hook."""
 
 MAX_CUT_PACKETS = 10
 """With --partial-sends, the most packets of one step: a crash can cut off any subset of them."""
@@ -118,7 +113,7 @@ def require_clear_hooks(model: Model, bounds: Bounds) -> None:
                 f"method is its hook. In the class, write hooks = {(*others, name)!r} if it is, or hooks = {others!r} "
                 "if not"
             )
-        if not _uses_method(type(model), name):  # nothing would ever call it, so it was probably meant as the hook
+        if not uses_attribute(type(model), name):  # nothing would ever call it, so it was probably meant as the hook
             raise UsageError(
                 f"{option}: precede cannot call {type(model).__name__}.{name}, since {helpers[name]}. Change them, or "
                 f"write hooks = {others!r} in the class if that method is no hook"
@@ -137,54 +132,6 @@ def _explain_helper(model: Model, name: str, defined: list[str]) -> str | None:
     """Return why the method `name` is a helper of the model, and how to make it a hook; None if it is a hook."""
     if not _has_parameters_of_hook(model, name):
         return f"its parameters differ from `def {name}(self, {', '.join(HOOKS[name])})`"
-    if _uses_method(type(model), name):
+    if uses_attribute(type(model), name):
         return f"the model uses that name itself; if precede should call it too, list it: hooks = {tuple(defined)!r}"
     return None
-
-
-def _uses_method(cls: type, name: str) -> bool:
-    """Return whether the rest of a model may use its method `name`: as an attribute, from a table, or by `getattr`."""
-    method = getattr(cls, name)
-    members = [member for base in cls.__mro__ for key, member in vars(base).items() if key != name]
-    if any(part is method for member in members for part in _flatten(member)):
-        return True
-    codes = list(reachable_code(members, method))
-    constants = [*members, *(code.co_consts for code in codes)]
-    is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
-    if is_spelled and any("getattr" in code.co_names for code in codes):
-        return True
-    return any(name in code.co_names and _may_load_from_model(cls, code, name) for code in codes)
-
-
-def _flatten(value: Any, levels: int = 3) -> Iterator[Any]:
-    """Yield a value and, if it is a built-in container, its items."""
-    yield value
-    if levels and type(value) in (tuple, list, frozenset, set, dict):
-        for part in value.items() if type(value) is dict else value:
-            yield from _flatten(part, levels - 1)
-
-
-def _may_load_from_model(cls: type, code: CodeType, name: str) -> bool:
-    """Return whether `code` may take the attribute `name` from the model, unlike `state.recover()` in its methods."""
-    bases = {base.__name__ for base in cls.__mro__}
-    is_model_method = not bases.isdisjoint(code.co_qualname.split("."))
-    for previous, instruction in pairwise(i for i in dis.get_instructions(code) if i.opname != "EXTENDED_ARG"):
-        if instruction.argval != name or instruction.opname not in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR"):
-            continue
-        # The previous instruction loads the object. One that loads two variables at once has the object last.
-        owner = previous.argval[-1] if isinstance(previous.argval, tuple) and previous.argval else previous.argval
-        if instruction.opname == "LOAD_SUPER_ATTR":
-            return True
-        if previous.opname == "LOAD_GLOBAL":
-            is_model = owner in bases
-        elif "LOAD_FAST" in previous.opname or previous.opname == "LOAD_DEREF":
-            # In the model's methods, the model is the first parameter or a closure variable. Elsewhere it may be any
-            # variable but `self`, which is an object of another class.
-            is_model = (
-                owner in ("self", *code.co_varnames[:1], *code.co_freevars) if is_model_method else owner != "self"
-            )
-        else:
-            is_model = True
-        if is_model:
-            return True
-    return False

@@ -15,6 +15,7 @@ from typing import Any
 
 from precede.models import Model
 from precede.models.catalog import CATALOG
+from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from .errors import SetupError
 from .model_code import ModelCode, describe_plain_value
@@ -35,6 +36,8 @@ def load_model(spec: AnyModel) -> Model:
             raise SetupError(f"{model.__name__} cannot be made without arguments ({error}): give an instance") from None
     if not isinstance(model, Model):
         raise SetupError(f"{spec!r} is not a model: give a built-in name, or a subclass of precede.models.Model")
+    if mistake := find_mistake(model):
+        raise SetupError(mistake)
     for method in ("start", "send", "receive"):
         if getattr(type(model), method) is getattr(Model, method):
             raise SetupError(f"{type(model).__name__} does not define {method}")

@@ -136,7 +136,7 @@ INVALID_FILES = {
         EAGER + "    send = 3\n",
         "Eager",
         SpecificationError,
-        "Eager.send is not a plain method",
+        "Eager.send is 3: write `def send(self, state, message)`",
     ),
     "a field without the decorator": (
         with_line(MY_READING).replace("@dataclass(frozen=True)", ""),

@@ -18,8 +18,8 @@ from typing import Any
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.models import Model
 from precede.models.catalog import CATALOG
+from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
-from ..bounds import CHANNELS, DESTS
 from ..external import PROGRAM_MODEL_NAME, ExternalProgram
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
@@ -83,6 +83,7 @@ def load_model(
     letters = select_readings(spec, cls, readings)
     values = select_settings(spec, cls, settings)
     model = _instantiate(cls, letters, values)
+    _require_no_mistake(model, spec.rpartition(":")[0])
     if built_in and wrapper:
         if not model.direct or model.semantic:
             raise UsageError(f"{spec}: only a direct model with causal order can be wrapped, and {base} is not one")
@@ -106,10 +107,13 @@ def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: 
             raise UsageError(
                 f"{cls.__name__}(...) already has its readings and parameters: give the class to choose them"
             )
+        _require_no_mistake(model, name)
         letters = {reading_id: getattr(model, f.name) for reading_id, (f, _) in cls.readings().items()}
         return LoadedModel(name, model, letters, built_in=False)
     letters, values = select_readings(name, cls, readings), select_settings(name, cls, settings)
-    return LoadedModel(name, _instantiate(cls, letters, values), letters, built_in=False, settings=values)
+    instance = _instantiate(cls, letters, values)
+    _require_no_mistake(instance, name)
+    return LoadedModel(name, instance, letters, built_in=False, settings=values)
 
 
 def _class_spec(cls: type[Model]) -> str:
@@ -176,10 +180,7 @@ def _check_class(cls: type[Model], path: str) -> None:
     for name in STRING_ATTRIBUTES:
         if not isinstance(getattr(cls, name), str):
             raise SpecificationError(f"{where}.{name} is {getattr(cls, name)!r}: give a string")
-    if cls.load not in DESTS:
-        raise SpecificationError(f"{where}.load is {cls.load!r}: give one of {', '.join(DESTS)}")
-    if cls.channel not in CHANNELS:
-        raise SpecificationError(f"{where}.channel is {cls.channel!r}: give one of {', '.join(CHANNELS)}")
+    _require_no_mistake(cls, path)
     for method, parameters in REQUIRED_METHODS.items():
         function = getattr(cls, method)
         expected_def = f"def {method}(self, {', '.join(parameters)})"
@@ -194,6 +195,14 @@ def _check_class(cls: type[Model], path: str) -> None:
             raise SpecificationError(f"{where} has `def {method}{signature}`: write `{expected_def}`") from None
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             raise SpecificationError(f"{where}.{method} is async: write a plain `{expected_def}`")
+
+
+def _require_no_mistake(model: Model | type[Model], path: str) -> None:
+    """Raise SpecificationError if an attribute of a model is misspelt, or has a wrong value."""
+    with redirect_stdout_to_stderr():
+        mistake = find_mistake(model)
+    if mistake:
+        raise SpecificationError(f"{path}: {mistake}")
 
 
 def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, Any]) -> Model:

@@ -18,6 +18,8 @@ MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
 DIGESTED_FOLDER = Path(__file__).with_name("digested")
 """Released texts of files in models/, which stand for today's files in digests. They never change, so that a file can
 be rewritten without making stored results look out of date."""
+UNDIGESTED = {MODELS_FOLDER / "attribute_uses.py", MODELS_FOLDER / "validation.py"}
+"""Files that no model runs. A user's file reaches them all the same if it imports the package as a whole."""
 EQUIVALENT_SOURCES = {
     "gk.py": "01b64ae955ba067d",
     "jang.py": "9fc821b99be4bd9a",
@@ -107,7 +109,7 @@ def _source_files(model: Model) -> set[Path]:
         if path is not None and (importer is None or path.parent in (importer.parent, MODELS_FOLDER)):
             files.add(path)
             stack += [(used, path) for used in _referenced_namespaces(namespace) if id(used) not in visited]
-    return files
+    return files - UNDIGESTED
 
 
 def _nested_models(model: Model) -> Iterator[Model]:

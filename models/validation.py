@@ -1,0 +1,213 @@
+"""Finds misspelt names and wrong values among the attributes of a user's model.
+
+Python accepts `laod = "broadcast"` and `direct = "False"`, and either would silently change what is checked. The
+checker and the runtime both ask `find_mistake` when they load a model.
+"""
+
+from __future__ import annotations
+
+import inspect
+import re
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import Field, fields
+from difflib import get_close_matches
+from typing import Any
+
+from .attribute_uses import is_built_in_class, is_used_by_user_code
+from .interface import Model
+
+CHOICES = {
+    "load": ("unicast", "multicast", "broadcast", "groups"),
+    "channel": ("unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous"),
+}
+FLAGS = ("direct", "semantic", "self_addressed")
+TEXTS = ("title", "source", "status", "assumes", "size")
+PROPERTY_TERMS = {
+    "CausalOrder": ("causal", "causality", "causal consistency", "causal delivery", "order", "ordering", "safety"),
+    "Delivery": ("liveness", "eventual delivery", "reliability", "validity", "termination", "deadlock", "no deadlock"),
+    "Integrity": ("no duplicates", "no duplication", "at most once", "exactly once"),
+    "NoNeedlessDelay": ("delay", "no delay"),
+    "Minimality": ("minimal", "optimal", "optimality"),
+    "FifoOrder": ("fifo",),
+    "TotalOrder": ("total", "atomic", "atomic broadcast"),
+    "Agreement": ("uniform agreement", "atomicity"),
+    "SendProgress": ("progress", "starvation"),
+}
+"""The built-in properties, each with other terms by which users may ask for it."""
+HOOKS = {"optional": ("state",), "recover": ("state",), "peer_crashed": ("state", "process")}
+"""The parameters of each hook: a method that `Model` lacks, and that precede calls if a model defines it."""
+COLLECTIONS = {"claims": tuple(PROPERTY_TERMS), "own_copy_modes": ("network", "at-send"), "hooks": tuple(HOOKS)}
+"""The attributes that list names, with the names that each may list."""
+METHODS = HOOKS | {
+    name: tuple(inspect.signature(member).parameters)[1:]
+    for name, member in vars(Model).items()
+    if inspect.isfunction(member) and not name.startswith("_")
+}
+"""The parameters of each method of the interface."""
+REQUIRED_METHODS = ("start", "send", "receive")
+CLASS_METHODS = ("readings", "parameters")
+NAMES = (*CHOICES, *FLAGS, *COLLECTIONS, *TEXTS, *METHODS)
+
+LONG_NAME = 8
+"""From this length on, a name is still recognised after two slips. Shorter ones would then match unrelated words."""
+
+
+def find_mistake(model: Model | type[Model]) -> str | None:
+    """Return one line on the first misspelt attribute or wrong value of a model; None if there is none.
+
+    For a class, this leaves out what only an instance has: what `__init__` sets, and the values of properties.
+    """
+    cls = model if isinstance(model, type) else type(model)
+    parts = [] if isinstance(model, type) else [part for part in vars(model).values() if isinstance(part, Model)]
+    own = () if is_built_in_class(cls) else (*_find_misspellings(model, cls), *_find_wrong_values(model, cls))
+    wrapped = (find_mistake(part) for part in parts if is_built_in_class(cls))
+    return next(filter(None, (*own, *wrapped)), None)
+
+
+def suggest_property(text: str) -> str | None:
+    """Return the built-in property that `text` probably means, such as Delivery for "liveness"; None if none."""
+    names = {_normalize(term): name for name, terms in PROPERTY_TERMS.items() for term in (name, *terms)}
+    near = get_close_matches(_normalize(text), names, 1, 0.7)
+    return names[near[0]] if near else None
+
+
+def _suggest_value(attribute: str, text: str) -> str | None:
+    """Return the allowed value of an attribute that `text` probably means; None if none."""
+    if attribute == "claims":
+        return suggest_property(text)
+    return next(iter(get_close_matches(text.lower(), (CHOICES | COLLECTIONS)[attribute], 1, 0.75)), None)
+
+
+def _find_misspellings(model: Model | type[Model], cls: type[Model]) -> Iterator[str]:
+    """Yield a line for each member that resembles one of the interface in name and value, and that nothing reads.
+
+    All three are required, since users are free to have a helper `signals`, or a counter `loads`.
+    """
+    inherited = {name for base in cls.__mro__ if is_built_in_class(base) for name in vars(base)}
+    options = {field.name for field in fields(cls) if field.metadata.keys() & {"parameter", "reading"}}
+    owners = [base for base in cls.__mro__[:-1] if not is_built_in_class(base)]
+    namespaces = [(owner.__name__, vars(owner)) for owner in owners]
+    if not isinstance(model, type):
+        namespaces.insert(0, (cls.__name__, vars(model)))
+    defined: set[str] = set()
+    for owner, namespace in namespaces:
+        defined |= namespace.keys()  # a misspelt name is harmless if its class, or a subclass, has the right one too
+        for name, value in namespace.items():
+            if name in NAMES or name in inherited or name in options or name.startswith("_"):
+                continue
+            for meant in (meant for meant in NAMES if meant not in defined and _is_misspelling(name, meant)):
+                if meant in REQUIRED_METHODS and getattr(cls, meant) is getattr(Model, meant):
+                    yield f"{cls.__name__} does not define {meant}, but {name}: did you mean {meant}?"
+                elif _could_be_value(meant, value) and not is_used_by_user_code(cls, name):
+                    yield (
+                        f"{owner}.{name} is never used: did you mean {meant}? If not, begin its name with an underscore"
+                    )
+
+
+def _normalize(name: str) -> str:
+    return re.sub(r"[-_ ]", "", name.lower())
+
+
+def _is_misspelling(name: str, meant: str) -> bool:
+    written, right = _normalize(name), _normalize(meant)
+    if meant in TEXTS:
+        # These change no verdict, so other words (side, sources) get the benefit of the doubt.
+        return _is_within_edits(written, right, 1) and len(written) <= len(right) and set(written) <= set(right)
+    edits = 2 if len(right) >= LONG_NAME else 1
+    return _is_within_edits(written, right, edits) or written in (f"on{right}", f"is{right}")
+
+
+def _is_within_edits(a: str, b: str, edits: int) -> bool:
+    """Return whether `edits` insertions, deletions, replacements or swaps of neighbours can turn `a` into `b`."""
+    while a and b and a[0] == b[0]:
+        a, b = a[1:], b[1:]
+    if a == b or not edits or abs(len(a) - len(b)) > edits:
+        return a == b
+    rests = [(a[1:], b), (a, b[1:]), (a[1:], b[1:]), *([(a[2:], b[2:])] if a[:2] == b[1::-1] else [])]
+    return any(_is_within_edits(*rest, edits - 1) for rest in rests)
+
+
+def _could_be_value(attribute: str, value: Any) -> bool:
+    """Return whether `value` looks like one that was meant for an attribute of the interface, even if it is wrong."""
+    if attribute in METHODS:
+        return inspect.isfunction(value) and _accepts(value, ("self", *METHODS[attribute]))
+    if isinstance(value, property):
+        return attribute in ("self_addressed", "own_copy_modes")  # the two that `Model` has as properties
+    if attribute in TEXTS:
+        return isinstance(value, str)
+    if attribute in FLAGS:
+        return isinstance(value, bool) or (isinstance(value, str) and value.lower() in ("true", "false"))
+    items = value if attribute in COLLECTIONS and _is_collection(value) else [value]
+    return any(isinstance(item, str) and _suggest_value(attribute, item) for item in items)
+
+
+def _accepts(function: Callable[..., Any], arguments: Iterable[str]) -> bool:
+    try:
+        inspect.signature(function).bind(*arguments)
+    except (TypeError, ValueError):
+        return False
+    return True
+
+
+def _is_collection(value: Any) -> bool:
+    return isinstance(value, tuple | list | set | frozenset)
+
+
+def _find_wrong_values(model: Model | type[Model], cls: type[Model]) -> Iterator[str]:
+    """Yield a line for each attribute of the interface whose value has a wrong type, or is not allowed."""
+    for name in (*NAMES, *CLASS_METHODS):
+        try:
+            value = getattr(model, name)
+        except Exception:  # an absent hook; or a property that fails, which is reported where it is needed
+            continue
+        is_computed = isinstance(model, type) and hasattr(type(value), "__get__") and not callable(value)
+        if is_computed or isinstance(value, Field) or not (advice := _advise(cls, name, value)):
+            continue
+        # Precede can do without these, so a model may use their names for something else.
+        if name in (*TEXTS, *HOOKS, "hooks") and is_used_by_user_code(cls, name):
+            continue
+        shown = "a method" if inspect.isroutine(value) else " ".join(f"{value!r:.80}".split())
+        yield f"{cls.__name__}.{name} is {shown}: {advice}"
+
+
+def _advise(cls: type[Model], name: str, value: Any) -> str | None:
+    """Return what to write in place of the value of an attribute; None if the value is right."""
+    if name in TEXTS:
+        return None if isinstance(value, str) else "give a string"
+    if name in FLAGS:
+        if inspect.isroutine(value):
+            return f"put @property above it, or write {name} = True or False"
+        return None if _is_boolean(value) else f"{name} must be True or False"
+    if name in CHOICES:
+        return _advise_choice(name, value, CHOICES[name])
+    if name in COLLECTIONS:
+        return _advise_collection(cls, name, value)
+    if name in CLASS_METHODS:
+        return None if callable(value) else f"Model has a method of that name; declare each with {name[:-1]}(...)"
+    is_switched_off = name in HOOKS and value is None
+    return None if callable(value) or is_switched_off else f"write `def {name}(self, {', '.join(METHODS[name])})`"
+
+
+def _is_boolean(value: Any) -> bool:
+    return isinstance(value, int) and value in (0, 1)
+
+
+def _advise_choice(name: str, value: Any, allowed: Collection[str]) -> str | None:
+    if isinstance(value, str) and value in allowed:
+        return None
+    near = _suggest_value(name, value) if isinstance(value, str) else None
+    choices = f"give one of {', '.join(allowed)}"
+    return f"{choices}; did you mean {near!r}?" if near else choices
+
+
+def _advise_collection(cls: type[Model], name: str, value: Any) -> str | None:
+    allowed = COLLECTIONS[name]
+    if not _is_collection(value):
+        example = (isinstance(value, str) and _suggest_value(name, value)) or allowed[0]
+        return f"give a tuple of names, such as {(example,)!r}"
+    for item in value:
+        if advice := _advise_choice(name, item, allowed):
+            return f"in place of {item!r:.40}, {advice}"
+        if name == "hooks" and not callable(getattr(cls, item, None)):
+            return f"the class has no method {item}"
+    return None
