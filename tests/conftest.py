@@ -26,6 +26,8 @@ from tests.common.support.browser import start_browser, unavailable_reason
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
+pytest_plugins = ["tests.common.support.tiers"]
+
 os.environ.setdefault("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1")
 """Java processes of tests are short: compiling their code twice takes a third of their time."""
 

@@ -42,8 +42,6 @@ jobs:
       fail-fast: false
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
-    env:
-      PYTHONHASHSEED: "0" # every shard must see the same test ids
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
@@ -59,7 +57,7 @@ jobs:
           printf '#!/bin/sh\nexit 101\n' | sudo install -m 755 /dev/stdin /usr/sbin/policy-rc.d
           sudo apt-get install -y --no-install-recommends rabbitmq-server
       - run: python -m venv .venv && .venv/bin/pip install -c .ci/constraints.txt -e '.[test,docs]'
-      - run: .venv/bin/pytest -m sweep --shard ${{ matrix.shard }}/12
+      - run: .venv/bin/python .ci/release.py --shard ${{ matrix.shard }}/12
 
   smoke:
     name: Main commands on ${{ matrix.os }}

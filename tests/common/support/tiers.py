@@ -1,0 +1,95 @@
+"""A pytest plugin that selects CI's part of the sweep by recorded durations, and lets no test be skipped unnoticed."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import Counter
+from collections.abc import Generator, Mapping
+from pathlib import Path
+
+import pytest
+
+DURATIONS_FILE = Path(__file__).parents[2] / "durations.txt"
+"""Lines of seconds and the id of a long test that has passed. `.ci/release.py --record` writes them."""
+
+ALLOWED_SKIPS = (
+    "PRECEDE_HDFS_JARS is not set",
+    "could not import 'hdfs_native'",
+    "needs moto_server",
+    "rabbitmq-server is not installed",
+    "go is not installed",
+    "no TeX",
+    "no Graphviz",
+    "needs micromamba",
+    "this machine lets nobody mount",
+    "this TLC has no POSTCONDITION",
+    "has no wheel for this Python",
+)
+"""The reasons for which CI may skip a test. None is the absence of TLC, Z3, cvc5, SPIN, Node, Redis or the browser."""
+
+
+def read_durations(file: Path = DURATIONS_FILE) -> dict[str, float]:
+    """Return the recorded seconds by test id."""
+    rows = (line.partition(" ") for line in file.read_text("utf-8").splitlines()) if file.exists() else ()
+    return {test: float(seconds) for seconds, _, test in rows}
+
+
+def write_durations(durations: Mapping[str, float], file: Path = DURATIONS_FILE) -> None:
+    """Write the seconds of these tests, in the order of their ids."""
+    file.write_text("".join(f"{durations[test]:.1f} {test}\n" for test in sorted(durations)), "utf-8")
+
+
+def fill_budget(durations: Mapping[str, float], budget_seconds: float) -> set[str]:
+    """Return tests that take at most this long together, from as many test functions as possible.
+
+    The k-th quickest case of a function counts as k times as long as it is, because each further case of the same
+    function is less likely to find something new. Every test counts a little more than was recorded, for pytest's work.
+    """
+    ranks, priorities = Counter[str](), {}
+    costs = {test: seconds + 0.05 for test, seconds in durations.items()}
+    for test in sorted(costs, key=lambda test: (costs[test], test)):
+        ranks[function := test.partition("[")[0]] += 1
+        priorities[test] = ranks[function] * costs[test]
+    chosen, total = set(), 0.0
+    for test in sorted(priorities, key=priorities.__getitem__):
+        if total + costs[test] <= budget_seconds:
+            chosen.add(test)
+            total += costs[test]
+    return chosen
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add --budget."""
+    text = "run only the selected tests whose recorded durations fit into so many seconds"
+    parser.addoption("--budget", type=float, metavar="SECONDS", help=text)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Apply --budget to the tests that all other options have selected."""
+    if (budget := config.getoption("--budget")) is not None:
+        recorded = read_durations()
+        chosen = fill_budget({item.nodeid: recorded[item.nodeid] for item in items if item.nodeid in recorded}, budget)
+        config.hook.pytest_deselected(items=[item for item in items if item.nodeid not in chosen])
+        items[:] = [item for item in items if item.nodeid in chosen]
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """In CI, fail a test that is skipped for a reason that is not allowed."""
+    return _forbid_skip((yield))
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """In CI, fail a whole file that is skipped for such a reason."""
+    return _forbid_skip((yield))
+
+
+def _forbid_skip(report):
+    if os.environ.get("CI") and report.skipped and not hasattr(report, "wasxfail"):
+        reason = report.longrepr[2].removeprefix("Skipped: ")
+        if not any(re.search(rf"\b{re.escape(allowed)}", reason) for allowed in ALLOWED_SKIPS):
+            report.outcome, report.longrepr = "failed", f"CI may not skip this test: {reason}"
+    return report

@@ -1,0 +1,83 @@
+"""Tests of how tests are run: CI's budget, the skips that it allows, and the release command."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.common.support.tiers import fill_budget
+
+ROOT = Path(__file__).parent.parent
+
+
+def test_a_budget_goes_to_many_functions_before_many_cases_of_one():
+    durations = {f"many[{case}]": 0.95 for case in range(9)} | {"single": 2.45, "long": 60.0}
+    assert fill_budget(durations, 5) == {"many[0]", "many[1]", "single"}
+    assert fill_budget(durations, 72) == set(durations)
+
+
+@pytest.fixture
+def project(tmp_path):
+    """A function that commits long tests with the given bodies to a new repository."""
+
+    def commit(*bodies):
+        tests = [f"@pytest.mark.sweep\ndef test_{number}(): {body}\n" for number, body in enumerate(bodies)]
+        (tmp_path / "test_some.py").write_text("import os, pytest\ndef test_quick(): assert False\n" + "".join(tests))
+        settings = "[pytest]\nmarkers = sweep\naddopts = -p tests.common.support.tiers\n"
+        (tmp_path / "pytest.ini").write_text(settings)
+        (tmp_path / ".gitignore").write_text("build/\n__pycache__/\n*.mark\n")
+        identity = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
+        for arguments in (["init", "-q"], ["add", "."], [*identity, "commit", "-qm", "tests"]):
+            subprocess.run(["git", *arguments], cwd=tmp_path, check=True)
+
+    return commit
+
+
+def release(folder, *options):
+    """Return the exit code and the counts of the summary, or else the error."""
+    command = [sys.executable, ROOT / ".ci" / "release.py", *options]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+    counts = re.search(r"(\d+ passed, .* not run); ", done.stdout)
+    return done.returncode, counts[1] if counts else done.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("ci", "summary"), [("", "3 skipped"), ("true", "1 failed, 1 skipped, 1 error")])
+def test_ci_fails_where_an_oracle_is_missing(project, tmp_path, ci, summary):
+    project("pytest.skip('no Java here')", "pytest.skip('no TeX: apt-get install it')")
+    (tmp_path / "test_file.py").write_text("import pytest\npytest.importorskip('no_such_solver')\n")
+    command = [sys.executable, "-m", "pytest", "-q", "-m", "sweep", "--continue-on-collection-errors"]
+    environment = os.environ | {"CI": ci, "PYTHONPATH": str(ROOT)}
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
+    assert done.stdout.splitlines()[-1].replace(", 1 deselected", "").startswith(summary)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_a_release_run_resumes_with_the_tests_that_have_not_passed(project, tmp_path, workers):
+    project("open('once.mark', 'x').close()", "assert os.path.exists('mended.mark')", "pytest.skip('no TeX')")
+    assert release(tmp_path, "-n", workers) == (1, "1 passed, 1 failed, 1 skipped, 0 not run")
+    (tmp_path / "mended.mark").touch()
+    assert release(tmp_path, "-n", workers) == (0, "2 passed, 0 failed, 1 skipped, 0 not run")
+
+
+@pytest.mark.slow
+def test_a_stopped_or_partial_run_is_incomplete_and_a_crash_is_a_failure(project, tmp_path):
+    project("pass", "raise KeyboardInterrupt", "os._exit(1)")
+    assert release(tmp_path) == (3, "1 passed, 0 failed, 0 skipped, 2 not run")
+    assert release(tmp_path, "-n", "1", "-k", "test_2") == (1, "1 passed, 1 failed, 0 skipped, 1 not run")
+
+
+@pytest.mark.slow
+def test_results_of_two_commits_are_never_mixed(project, tmp_path):
+    project("pass")
+    assert release(tmp_path) == release(tmp_path, "--summary") == (0, "1 passed, 0 failed, 0 skipped, 0 not run")
+    (tmp_path / "edited.py").touch()
+    code, error = release(tmp_path)
+    assert code == 2 and "uncommitted changes" in error
+    project("pass", "pass")
+    code, error = release(tmp_path)
+    assert code == 2 and "has results of commit" in error
