@@ -10,6 +10,7 @@ argument selects.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 import pytest
 
@@ -122,3 +123,10 @@ def test_a_model_without_a_specification_is_refused(tmp_path, capsys):
     capsys.readouterr()
     assert run(["trace", "validate", trace]) == 2
     assert "mostefaoui-raynal has no TLA+ specification" in capsys.readouterr().err
+
+
+@pytest.mark.external
+def test_tlc_gets_the_parameters_of_a_released_trace(capsys):
+    """The run needs K=3: with the specification's default, TLC would not allow its extra messages."""
+    assert run(["trace", "validate", str(Path(__file__).parents[1] / "released/39dc329b/sa-trace.json")]) == 0
+    assert capsys.readouterr().out.startswith("the specification allows the run")

@@ -21,7 +21,7 @@ from ..semantics import Run, StepTaken, Transit
 from ..semantics.event_text import DisplayNames
 from .data import MAX_STEPS, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
 from .signals import classes_as_kinds
-from .values import encode, find_ambiguous_classes
+from .values import Value, encode, find_ambiguous_classes
 
 
 def record_trace(
@@ -69,7 +69,7 @@ def record_trace(
         steps=tuple(record_step(calls.model, step, classes) for step in steps),
         program=calls.program.record(states) if calls.program else None,
         digest=model_digest(calls.model),
-        settings={name: encode(getattr(calls.model, name)) for name in sorted(type(calls.model).parameters())},
+        settings=_record_settings(calls),
     )
     if trace.violation is None or calls.loaded.built_in or calls.program:
         return trace
@@ -105,6 +105,12 @@ def _record_packet(model: Model, transit: Transit, is_rendezvous: bool, classes:
     return TracePacket(
         transit.number, packet.sender, packet.to, transit.message, control, units, size, is_rendezvous, carries
     )
+
+
+def _record_settings(calls: ModelCalls) -> dict[str, Value]:
+    """Return the model's parameters, encoded. A wrapper has none itself, but they may be set for the model inside."""
+    values = calls.loaded.settings | {name: getattr(calls.model, name) for name in type(calls.model).parameters()}
+    return {name: encode(values[name]) for name in sorted(values)}
 
 
 def _record_violation(property: str | None, witness: Counterexample | None, names: DisplayNames) -> Violation | None:

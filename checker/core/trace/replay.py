@@ -9,6 +9,7 @@ from typing import Any
 
 from precede.checker.support.errors import HOLDS, VIOLATED, ConfigurationError, SpecificationError, UsageError
 from precede.checker.support.formats import REPLAY
+from precede.models.wrapped import wrapped
 from ..claims import load_claims
 from ..external import NO_FAILURE, PROGRAM_MODEL_NAME, ExternalProgram
 from ..loading import LoadedModel, load_model
@@ -121,7 +122,12 @@ def load_trace_model(trace: Trace, model: str | ExternalProgram | None = None) -
             f"the trace is of a model of your own, {printable(trace.model)[:200]!r}; code is not run because a file "
             "names it: give --model path/to/file.py:Class"
         )
-    loaded = load_model(model or trace.model, [f"{id}{letter}" for id, letter in trace.readings.items()])
+    readings = [f"{id}{letter}" for id, letter in trace.readings.items()]
+    loaded = load_model(model or trace.model, readings)
+    base, _, wrapper = loaded.name.partition("@")
+    if loaded.built_in and wrapper:  # the parameters are those of the model inside the wrapper
+        inner = with_settings(load_model(base, readings), trace.settings)
+        return replace(loaded, model=wrapped(inner.model, wrapper), settings=inner.settings)
     return with_settings(loaded, trace.settings)
 
 
@@ -203,7 +209,7 @@ def _build_result(trace: Trace, state: _ReplayState, violation: str, is_changed:
 
 
 def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedModel:
-    """Return the model with the parameters of a trace applied.
+    """Return the model with the parameters of a trace applied; those that are no defaults become its `settings`.
 
     Raises ConfigurationError for an unknown parameter, and SpecificationError for a value that the model rejects.
     """
@@ -213,9 +219,10 @@ def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedM
             hint = f"it has {', '.join(known)}" if known else "it has none"
             raise ConfigurationError(f"{loaded.name} has no parameter {printable(name)[:60]!r}; {hint}")
     values = {k: tuple(frozenset(s["set"]) for s in v) if isinstance(v, list) else v for k, v in settings.items()}
+    changed = {name: value for name, value in values.items() if value != known[name][0].default}
     try:
         with redirect_stdout_to_stderr():
-            return replace(loaded, model=replace(loaded.model, **values))
+            return replace(loaded, model=replace(loaded.model, **values), settings=changed)
     except BaseException as error:
         raise_if_stop(error)
         reason = format_exception(error)
