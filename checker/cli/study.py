@@ -96,7 +96,7 @@ def _run_study(out: StoragePath, settings: StudySettings, master: str | None, me
     points = open_study(out, settings)
     for limit in settings.limits():
         click.echo(limit)
-    with ProgressLine() as progress:
+    with LoggedProgress() as progress:
         progress.update(f"{len(points)} points; starting Spark")
 
         def show_progress(done: int, all_points: int, seconds: float) -> None:
@@ -107,7 +107,10 @@ def _run_study(out: StoragePath, settings: StudySettings, master: str | None, me
     results = StudyReport(out, settings.base_only)
     report(results, None, None)
     if len(results.rows):
-        click.echo(f"{len(results.draw_figures(variations=False)) // 3} figures (SVG, PNG, CSV): {out}/figures")
+        with ProgressLine() as progress:
+            progress.update("drawing the figures")
+            files = results.draw_figures(variations=False)
+        click.echo(f"{len(files) // 3} figures (SVG, PNG, CSV): {out}/figures")
     return results.exit_code
 
 

@@ -9,14 +9,18 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.support.subprocesses import TimeoutExpired
+from precede.checker.support.signals import defer_interrupts
+from precede.checker.support.subprocesses import ManagedProcess, TimeoutExpired
 
 if TYPE_CHECKING:
     from pyspark import SparkContext
     from pyspark.sql import SparkSession
+
+SHUTDOWN_SECONDS = 20
+"""How long Java may take to end by itself before it is killed."""
 
 
 def find_running_context() -> SparkContext | None:
@@ -64,32 +68,43 @@ def keep_active_session(host: SparkSession) -> Iterator[None]:
                 java_class.clearActiveSession()
 
 
-def launch_java(settings: dict[str, str], errors: int) -> Any:
-    """Start Spark's Java process with the file descriptor `errors` as its standard error, and return its gateway.
+@contextmanager
+def launch_java(settings: dict[str, str], errors: int) -> Iterator[None]:
+    """Run Spark's Java process during the block, with the file descriptor `errors` as its standard error.
 
     Spark prints remarks when it starts, and later the stack traces of failures that it also reports to its caller.
     """
-    from pyspark import SparkConf, SparkContext
-    from pyspark.java_gateway import launch_gateway
+    from pyspark import SparkConf, SparkContext, java_gateway
 
-    gateway = launch_gateway(SparkConf().setAll(list(settings.items())), {"stderr": errors})  # type: ignore
-    SparkContext._ensure_initialized(gateway=gateway)
-    return gateway
+    with ExitStack() as stack:
+        # PySpark reveals the process only once it is ready. One that it abandons before that never ends by itself.
+        def start_process(command: list[str], **options: Any) -> ManagedProcess:
+            with defer_interrupts():
+                return stack.enter_context(ManagedProcess(command, **options))
+
+        module: Any = java_gateway
+        original, module.Popen = module.Popen, start_process
+        try:
+            gateway = module.launch_gateway(SparkConf().setAll(list(settings.items())), {"stderr": errors})
+        finally:
+            module.Popen = original
+        stack.callback(_stop_java, gateway)
+        SparkContext._ensure_initialized(gateway=gateway)
+        yield
 
 
-def stop_java(gateway: Any) -> None:
-    """End the Java process and wait for it: a later session may have other settings, and none is left behind."""
+def _stop_java(gateway: Any) -> None:
+    """Ask the Java process to end, and make PySpark forget it: a later session may have other settings."""
     from pyspark import SparkContext
     from pyspark.sql import SparkSession
 
-    with suppress(Exception):
-        gateway.shutdown()
-    with suppress(OSError):
-        gateway.proc.stdin.close()
     try:
-        gateway.proc.wait(timeout=20)
-    except TimeoutExpired:
-        gateway.proc.kill()
-        gateway.proc.wait()
-    SparkSession._instantiatedSession = SparkSession._activeSession = None
-    SparkContext._active_spark_context = SparkContext._gateway = SparkContext._jvm = None
+        with suppress(Exception):
+            gateway.shutdown()
+        with suppress(OSError):
+            gateway.proc.stdin.close()
+        with suppress(TimeoutExpired):
+            gateway.proc.wait(timeout=SHUTDOWN_SECONDS)
+    finally:
+        SparkSession._instantiatedSession = SparkSession._activeSession = None
+        SparkContext._active_spark_context = SparkContext._gateway = SparkContext._jvm = None

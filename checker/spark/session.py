@@ -338,7 +338,7 @@ def _launch_java(settings: dict[str, str], errors: int) -> None:
     before = {name: os.environ[name] for name in variables if name in os.environ}
     os.environ.update(variables)
     try:
-        _cleanup.callback(internals.stop_java, internals.launch_java(settings, errors))
+        _cleanup.enter_context(internals.launch_java(settings, errors))
     finally:
         for name in variables:
             del os.environ[name]

@@ -71,7 +71,7 @@ def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path)
             ["study", "gk", "--scale", "0.001", "--seeds", "1", "study"],
         ):
             done = run_precede(*command, "--out", str(out.with_name(name)), "--master", url, "--memory", "512M")
-            (line,) = done.stderr.splitlines()
+            (line,) = (line for line in done.stderr.splitlines() if not line[:1].isdigit())  # not the progress
             assert done.returncode == 153 and "every worker needs to see this folder" in line
         log = shutil.copy(Path(__file__).parents[1] / "data" / "logs" / "send-per-dest.ndjson", out.parent)
         done = run_precede("audit", str(log), "--master", url, "--memory", "512M")
