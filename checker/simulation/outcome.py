@@ -58,6 +58,9 @@ class Outcome:
     seconds: float  # CPU time
 
 
+HEADERS_NOTE = "Bytes leave out packet headers."
+
+
 def explain_missing_evidence(evaluated: int | None, dependence: float | None) -> str:
     """Return why runs without an early delivery say nothing about order; "" if they do, or order was not checked.
 

@@ -17,6 +17,7 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import STUDY_CLAIMS
 from . import study_plots
 from .claims import evaluate_claims
+from .outcome import HEADERS_NOTE
 from .plotting import SENDER_BYTES_NOTE
 from .result_tables import build_tables, claim_groups
 from .study_folder import count_missing_points, load_rows
@@ -66,8 +67,11 @@ class StudyReport(JobResult):
         for table in self.tables:
             yield f"\n{table.title}"
             yield from format_table(table.rows, right=range(1, len(table.rows[0])))
+        if self.tables and settings.study != "gk":  # which compares only waits
+            exception = " The last tables add those of extra messages." if settings.study == "sa" else ""
+            yield f"\n{HEADERS_NOTE}{exception}"
         if self.tables and settings.study in ("ks", "sa"):
-            yield f"\n{SENDER_BYTES_NOTE}"
+            yield SENDER_BYTES_NOTE
         if "base" in claims:
             yield "\nclaims, at the rates and delays of the base (delays exponential, mean 0.1 s)"
             yield from format_table([[j.claim, j.verdict, j.figures] for j in claims["base"]])

@@ -73,7 +73,24 @@ def _prs_tables(rows: ResultRows) -> list[Table]:
 
 
 def _sa_tables(rows: ResultRows) -> list[Table]:
-    return [table for group in rows.values("group") for table in _sa_group_tables(group, rows.where(group=group))]
+    groups = {group: rows.where(group=group) for group in rows.values("group")}
+    tables = [table for group, here in groups.items() for table in _sa_group_tables(group, here)]
+    title = f"C-SA-FW2 with {statistics.HEADER_BYTES} bytes of header on each extra message"
+    for group, here in groups.items():
+        tables.append(Table(f"{title} ({group})", _compare_sa_bytes(here, statistics.bytes_with_headers)))
+    return tables
+
+
+def _compare_sa_bytes(rows: ResultRows, metric: Metric) -> list[list[str]]:
+    """Return the cells that compare the bytes of SA, under each threshold, with those of the other algorithms."""
+    others = ("ks", "jang", "rst")
+    cells = [["n", *(f"K = {name}" for name in sa_thresholds(4)), *others]]
+    for n in rows.values("processes"):
+        here = rows.where(processes=n)
+        compared = [here.where(algorithm="sa", thresholds=list(K)) for K in sa_thresholds(n).values()]
+        compared += [here.where(algorithm=name) for name in others]
+        cells.append([str(n), *(_format_mean(runs, metric, 1) for runs in compared)])
+    return cells
 
 
 def _sa_group_tables(group: str, rows: ResultRows) -> list[Table]:
@@ -81,15 +98,13 @@ def _sa_group_tables(group: str, rows: ResultRows) -> list[Table]:
     # K is the number of matrix entries above which SA sends extra messages. The names do not depend on n, so any n
     # serves.
     headings = ["n", *(f"K = {name}" for name in sa_thresholds(4))]
-    signals, largest = [headings], [headings]
-    control_bytes, false_waits = [[*headings, "ks", "jang", "rst"]], [[*headings, "rst, any wait"]]
+    signals, largest, false_waits = [headings], [headings], [[*headings, "rst, any wait"]]
+    control_bytes = _compare_sa_bytes(rows, statistics.bytes_with_signals)
     for n in rows.values("processes"):
         here = rows.where(processes=n)
         by_threshold = [here.where(algorithm="sa", thresholds=list(K)) for K in sa_thresholds(n).values()]
-        ks, jang, rst = (here.where(algorithm=name) for name in ("ks", "jang", "rst"))
-        compared = [*by_threshold, ks, jang, rst]
+        rst = here.where(algorithm="rst")
         signals.append([str(n), *(_format_mean(runs, "signals_per_send", 3) for runs in by_threshold)])
-        control_bytes.append([str(n), *(_format_mean(runs, statistics.bytes_with_signals, 1) for runs in compared)])
         largest.append(
             [str(n), *(str(max((row["units_most"] for row in runs.rows), default="")) for runs in by_threshold)]
         )

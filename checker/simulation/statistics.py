@@ -118,6 +118,16 @@ def bytes_with_signals(row: Row) -> float | None:
     return None if copies is None or extras is None else float(copies + extras)
 
 
+HEADER_BYTES = 28
+"""The headers of IPv4 and UDP."""
+
+
+def bytes_with_headers(row: Row) -> float | None:
+    """Return `bytes_with_signals` plus a header for each extra message. Every algorithm needs those of the copies."""
+    size, extras = bytes_with_signals(row), row["signals_per_send"]
+    return None if size is None or extras is None else size + HEADER_BYTES * float(extras)
+
+
 def false_wait_ms(row: Row) -> float | None:
     """Return the mean time that a copy waits although all messages that must precede it are delivered."""
     return _scale(row["false_wait"], MS_PER_SECOND)

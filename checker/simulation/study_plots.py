@@ -11,6 +11,7 @@ from contextlib import suppress
 
 from precede.checker.spark.storage import StoragePath
 from . import statistics
+from .outcome import HEADERS_NOTE
 from .plotting import SENDER_BYTES_NOTE, Line, Panel, Plot, write_plot
 from .statistics import Estimate, Metric, NothingMeasured, ResultRows, bytes_fraction, bytes_with_signals
 from .studies import DELAY_GROUPS, LOADS, PRS_VARIANTS, sa_thresholds
@@ -78,7 +79,7 @@ def _jang_plots(rows: ResultRows) -> list[Plot]:
                     for algorithm in ("rst", "prs", "jang")
                 ]
                 panels.append(Panel(load if group == "base" else f"{load}, {group}", PROCESSES_LABEL, label, lines))
-            plots.append(Plot(f"figure-{number}{name}", panels, group))
+            plots.append(Plot(f"figure-{number}{name}", panels, group, HEADERS_NOTE if metric == "bytes" else ""))
     return plots
 
 
@@ -96,7 +97,7 @@ def _prs_plots(rows: ResultRows) -> list[Plot]:
                 here = rows.where(load=load, group=" ".join([*others, reading]))
                 lines.append(_line(here, "processes", bytes_fraction, " ".join(others)))
         panels.append(Panel(title, PROCESSES_LABEL, "PRS's bytes / RST's", lines))
-    return [Plot("prs-forms", panels)]
+    return [Plot("prs-forms", panels, note=HEADERS_NOTE)]
 
 
 def _sa_plots(rows: ResultRows) -> list[Plot]:
@@ -118,7 +119,7 @@ def _sa_group_plots(group: str, rows: ResultRows) -> list[Plot]:
         ("sa-lost-time", "wait for extra messages only, ms per copy", lines(statistics.false_wait_ms)),
     )
     title = f"unicast, {group}"
-    notes = {"sa-bytes": SENDER_BYTES_NOTE}
+    notes = {"sa-bytes": f"{HEADERS_NOTE} Each extra message needs one. {SENDER_BYTES_NOTE}"}
     return [
         Plot(name + _suffix(group), [Panel(title, PROCESSES_LABEL, y, drawn)], group, notes.get(name, ""))
         for name, y, drawn in plots
@@ -162,7 +163,8 @@ def _ks_plots(rows: ResultRows) -> list[Plot]:
             ])
             for load in LOADS
         ]  # fmt: skip
-        plots.append(Plot(f"ks-{name}-of-rst", panels, note=SENDER_BYTES_NOTE if name == "bytes" else ""))
+        note = f"{HEADERS_NOTE} {SENDER_BYTES_NOTE}" if name == "bytes" else ""
+        plots.append(Plot(f"ks-{name}-of-rst", panels, note=note))
     return plots
 
 

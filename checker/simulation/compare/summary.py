@@ -81,13 +81,13 @@ def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) ->
 def format_caption(load: Workload, seeds: int, header: int, models: Collection[LoadedModel] = ()) -> list[str]:
     """Return lines that describe the simulated workload and explain the metrics."""
     share = "" if load.dependence is None else f"; a share of {load.dependence:g} depends on the event before"
-    headers = f"{header} bytes of header for each packet" if header else "no headers (--header)"
+    headers = f"and {header} bytes of header for each packet" if header else "but without packet headers (--header)"
     means = f"Means of {seeds} seeds ± half the 95 % confidence interval" if seeds > 1 else "One seed, so no intervals"
     return [
         f"{load.load.capitalize()}s on {load.channel} channels with {load.delay_shape} delays; "
         f"each process sends every {load.interval:g} s on average{share}.",
         f"{means}.",
-        f"Bytes and packets are per copy of a message, with acknowledgements and the like, and {headers}.",
+        f"Bytes and packets are per copy of a message, with acknowledgements and the like, {headers}.",
         "Latency runs from the application's send to the delivery. Memory is per process.",
         *_describe_models(models),
     ]
