@@ -15,6 +15,7 @@ from precede.checker.support.options import (
     ByteCount,
     Section,
     option,
+    refuse_options,
     validate,
 )
 
@@ -48,6 +49,7 @@ class SparkOptions:
             check_session(self.spark)
             if self.master is not None:
                 raise UsageError("spark and master exclude each other: a session has its master already")
+            refuse_options(self, ["memory"], "is for a session that precede starts, and `spark` is running already")
 
 
 @contextmanager

@@ -25,6 +25,7 @@ from precede.checker.support.options import (
     flag_of,
     option,
     option_like,
+    refuse_options,
 )
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
@@ -173,10 +174,24 @@ class AuditOptions(SparkOptions):
         for name in ("out", "html", "json", "model", "master", "spark", "order") if self.follow else ():
             if getattr(self, name) and not (name == "order" and (self.key or self.sequence)):
                 raise UsageError(f"--{name} needs the whole log; leave out --follow or --{name}")
+        self._refuse_unused_options()
         if self.follow and any("://" in log for log in self.logs):
             raise UsageError("--follow reads a local file or a pipe, not a URL")
         if self.follow and (len(self.logs) > 1 or (self.logs and Path(self.logs[0]).is_dir())):
             raise UsageError("--follow reads one log; for several: tail -q -n +1 -F LOG... | precede audit --follow")
+
+    def _refuse_unused_options(self) -> None:
+        if self.follow:
+            refuse_options(self, ("verbose", "parse_limit", "memory"), "is for an audit of a whole log, not --follow")
+        else:
+            refuse_options(self, ["window"], "needs --follow")
+        if self.sequence:
+            refuse_options(self, ("verbose", "diagrams"), "is for an audit of sends and deliveries, not --sequence")
+        if not self.out:
+            refuse_options(self, ["diagrams"], "needs --out")
+        if self.frame is not None:
+            reason = "cannot be used with a Spark DataFrame, which is audited in its own session"
+            refuse_options(self, ("master", "memory"), reason)
 
     def _check_sequence_options(self) -> None:
         if self.sequence is None:
@@ -375,6 +390,8 @@ def audit(
     mistake raises a `PrecedeError`.
     """
     arguments = dict(locals())
+    if on_line is not None and not follow:
+        raise UsageError("on_line needs follow=True; otherwise the result has the lines")
     with library_call(), _as_paths(logs) as paths:
         if follow and hasattr(logs, "columns"):
             raise UsageError("follow reads a growing log, not a DataFrame")

@@ -13,6 +13,7 @@ from precede.checker.support.options import (
     Integer,
     option,
     option_like,
+    refuse_options,
     validate,
 )
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
@@ -47,6 +48,8 @@ class MinimalityOptions:
 
     def __post_init__(self) -> None:
         validate(self)
+        if self.sample is None:
+            refuse_options(self, ["seed"], "needs --sample")
 
     def build_problem(self) -> Problem:
         """Load the model and return the problem, with unordered channels. Raises a PrecedeError for a mistake."""

@@ -42,6 +42,8 @@ from precede.checker.support.options import (
     flag_of,
     option,
     option_like,
+    refuse_options,
+    refuse_other_options,
     validate,
 )
 from precede.checker.support.portable import use_workers
@@ -51,6 +53,7 @@ from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 from .limit_options import LimitOptions
 from .results import Checked, save_other_traces, save_trace
+from .verbose_report import VerboseReport
 
 if TYPE_CHECKING:
     from precede.checker.programs import Program
@@ -253,11 +256,11 @@ class CheckOptions(LimitOptions, ProblemOptions):
     def __post_init__(self) -> None:
         mode = self.mode
         validate(self)
-        for name in changed_fields(self):
-            if mode in ACCEPTED and name not in ACCEPTED[mode]:
-                raise UsageError(f"{flag_of(self, name)} cannot be used with {mode.value}")
-            if ONLY_IN.get(name, mode) is not mode:
-                raise UsageError(f"{flag_of(self, name)} needs {ONLY_IN[name].value}")
+        if mode in ACCEPTED:
+            refuse_other_options(self, ACCEPTED[mode], f"cannot be used with {mode.value}")
+        for name, needed in ONLY_IN.items():
+            if needed is not mode:
+                refuse_options(self, [name], f"needs {needed.value}")
         if self.sends == "auto" and (mode is not Mode.EXPLORE or self.search == "random"):
             raise UsageError(f"--sends auto cannot be used with {mode.value or '--search random'}; give a number")
         if mode is Mode.Z3:
@@ -349,6 +352,12 @@ class CheckOptions(LimitOptions, ProblemOptions):
         sends = default_sends if self.sends is None else self.fixed_sends
         problem = super().build_problem(**{"model": model, "sends": sends, "properties": properties} | overrides)
         if mode is Mode.EXPLORE:
+            # Not in __post_init__: a program may turn out to be a replica, which has other rules.
+            if self.search == "random":
+                refuse_options(self, ["max_states"], "cannot be used with --search random, which has --walks instead")
+            else:
+                refuse_options(self, ["seed"], "needs --search random or --search directed")
+                refuse_options(self, ["walks"], "needs --search random")
             keep = "fingerprints" if self.fingerprints else "rows"
             search = SearchOptions(
                 self.engine, self.search, keep, self.symmetry, self.seed, self.walks, self.assume_symmetry
@@ -371,6 +380,8 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
         report = _RUNNERS[options.mode](options, problem, progress)
         if options.program is not None:
             _ = report.trace  # recording it may need the program, which ends with this block
+        if options.verbose and options.mode is not Mode.EXPLORE:  # `CheckOutcome` has details of its own
+            return VerboseReport(report, problem)
         return report
 
 

@@ -25,7 +25,7 @@ from precede.checker.search.replicas import ReplicaOutcome
 from precede.checker.search.replicas.sampling import SamplingOptions
 from precede.checker.search.replicas.strategies import check_all_runs, check_random_runs, check_within_limits
 from precede.checker.support.errors import UsageError
-from precede.checker.support.options import flag_of
+from precede.checker.support.options import flag_of, refuse_options
 from precede.checker.support.progress import STARTING, ProgressLine, format_progress, text_callback
 
 SAMPLED_OPERATIONS = 30
@@ -68,8 +68,7 @@ class ReplicaOptions:
         if values.get("search", "random") != "random":
             raise UsageError(f"--search {values['search']} cannot be used with a replica; give bfs or random")
         if "search" not in values and values.get("sends") != "auto":
-            for name in values.keys() & {"seed", "walks"}:
-                raise UsageError(f"{flag_of(options, name)} needs --search random or --sends auto")
+            refuse_options(options, ("seed", "walks"), "needs --search random or --sends auto")
         return cls(subject=subject, **values)
 
     @contextmanager

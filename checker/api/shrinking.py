@@ -11,6 +11,7 @@ from precede.checker.support.options import (
     Duration,
     option,
     option_like,
+    refuse_options,
     validate,
 )
 from precede.checker.support.progress import ProgressLine, text_callback
@@ -36,6 +37,8 @@ class ShrinkOptions:
 
     def __post_init__(self) -> None:
         validate(self)
+        if self.local:
+            refuse_options(self, ["explore_limit"], "is for the exploration of smaller bounds, which --local omits")
 
 
 def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> JobResult:

@@ -32,6 +32,9 @@ Shape = Literal["exponential", "constant", "uniform", "heavy"]
 DestinationCount = Literal["uniform", "half", "binomial", "with-none"]
 SimulatedChannel = Literal["unordered", "fifo"]
 
+DEFAULT_LOADS = {"unicast": "unicast", "multicast": "multicast", "broadcast": "broadcast", "groups": "multicast"}
+"""The load of a simulation for each load that a model can be made for. A workload has no groups."""
+
 
 @dataclass(frozen=True, kw_only=True)
 class SimulateOptions:
@@ -51,7 +54,7 @@ class SimulateOptions:
     )
     processes: int = option_like(ProblemOptions, "processes", 5, help="Number of processes.")
     load: Load | None = option(
-        None, "Whom messages address.  [default: multicast; for a program broadcast]", get_args(Load)
+        None, "Whom messages address.  [default: the model's load; for a program broadcast]", get_args(Load)
     )
     seed: int = option(1, "Seed of the first run.", Integer(), "S", section=Section.SEARCH)
     runs: int = option(1, "Runs, with the seeds from --seed on.", Integer(1, 1_000_000), "N", section=Section.SEARCH)
@@ -64,9 +67,7 @@ class SimulateOptions:
     destinations: DestinationCount = option(
         "uniform", "The distribution of the number of destinations of a multicast.", get_args(DestinationCount)
     )
-    channel: SimulatedChannel = option_like(
-        ProblemOptions, "channel", "unordered", rule=get_args(SimulatedChannel), help="What the channels promise."
-    )
+    channel: SimulatedChannel | None = option_like(ProblemOptions, "channel", rule=get_args(SimulatedChannel))
     dependence: float | None = option(
         None, "Share of sends that depend on the latest event of their process (semantic order).", Number(), "SHARE"
     )
@@ -84,15 +85,17 @@ def run_simulation(options: SimulateOptions, progress: ProgressLine | None = Non
     """Simulate the runs; after Ctrl-C, return those that are finished. Raises a PrecedeError for a mistake."""
     from precede.checker.core.loading import load_model
     from precede.checker.programs.model import build_program
-    from precede.checker.simulation.local_runs import SimulationResult, simulate_seeds
+    from precede.checker.simulation.local_runs import SimulationResult, require_effective, simulate_seeds
     from precede.checker.simulation.workload import Workload
 
     program = build_program(options.program, answer_limit=options.answer_limit)
     with program or nullcontext():
         loaded = load_model(program or options.model or "", options.readings, options.settings)
         values = {field.name: getattr(options, field.name) for field in fields(Workload)}
-        values["load"] = options.load or ("broadcast" if program else "multicast")
+        values["load"] = options.load or ("broadcast" if program else DEFAULT_LOADS[loaded.model.load])
+        values["channel"] = options.channel or ("fifo" if loaded.model.channel.startswith("fifo") else "unordered")
         workload = Workload(**values)
+        require_effective(workload, [loaded])
         metrics, seeds = simulate_seeds(loaded, workload, options.engine, options.runs, text_callback(progress))
     return SimulationResult(loaded, workload, options.engine, options.runs, metrics, seeds)
 
@@ -114,7 +117,7 @@ def simulate(
     delay: float = SimulateOptions.delay,
     delay_shape: Shape = SimulateOptions.delay_shape,
     destinations: DestinationCount = SimulateOptions.destinations,
-    channel: SimulatedChannel = SimulateOptions.channel,
+    channel: SimulatedChannel | None = None,
     dependence: float | None = None,
     set: Mapping[str, Any] | Iterable[str] | str = (),
     reading: Iterable[str] | str = (),

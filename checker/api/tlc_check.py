@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict, Unpack, overload
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
-from precede.checker.core.problem_options import AnyModel, ProblemOptions, Property
+from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
     SEED,
@@ -23,6 +23,7 @@ from precede.checker.support.options import (
     flag_of,
     option,
     option_like,
+    refuse_other_options,
     several,
     validate,
 )
@@ -116,6 +117,9 @@ class TlcOptions(RunOptions, ProblemOptions):
             raise UsageError("--spec names a module of your own, and --generate and --write-spec make one: choose one")
         if self.write_spec is not None and self.trace is not None:
             raise UsageError("--write-spec runs nothing, so there is no result for --trace")
+        if self.write_spec is not None:
+            used = PROBLEM_FIELDS | {"write_spec", "generate"}
+            refuse_other_options(self, used, "is for a run of TLC, and --write-spec runs nothing")
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -315,7 +315,8 @@ class _Follower:
 
     def _check_pending(self) -> None:
         """Parse and check the buffered lines. At the log's first delivery, discard the violations among receipts."""
-        table = build_events_table(parse_lines(self.form, self.pending), self.form.layout, 0, self.name)
+        execution = self.options.together or self.name
+        table = build_events_table(parse_lines(self.form, self.pending), self.form.layout, 0, execution)
         self.pending = []
         self.stats.add(table)
         self.stats.executions.clear()

@@ -16,7 +16,7 @@ import click
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.files import write_text
 from .declared_options import apply_options
-from .modes import forward_to, given_parameters, reject_options
+from .modes import forward_to, given_parameters, reject_options, reject_other_options
 from .options import console_for, json_option, probe_folder, probe_targets, write_json
 
 if TYPE_CHECKING:
@@ -117,6 +117,8 @@ def _decide(
     from precede.checker.papers.result_cache import ResultCache
     from .evidence import build_task
 
+    if only_list:
+        reject_other_options("--list, which decides nothing", "only_list", "ids", "only_readings", "both")
     probe_targets(json_target)
     probe_folder(folder, "--witnesses", "witness.json")
     registry = load_registry()

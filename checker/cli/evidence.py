@@ -7,7 +7,7 @@ each claim or reading (interpretation) of a paper, and a task is the object that
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import fields, replace
 from pathlib import Path
 
 import click
@@ -85,7 +85,7 @@ def _build_compare(evidence: Evidence) -> Task:
 def _build_prove(evidence: Evidence) -> Task:
     if evidence.arguments:
         values = parse_values(prove, evidence.arguments)
-        options = {name: values[name] for name in ("readings", "dests", "sends", "crashes", "partial_sends")}
+        options = {field.name: values[field.name] for field in fields(ProveOptions) if field.name in values}
         return ModelProofTask(ProveOptions(values["ids"][0], **options))
     require_claims(tuple(evidence.expect))
     return ProveTask(tuple(evidence.expect))

@@ -25,6 +25,14 @@ def reject_options(mode: str, *names: str) -> None:
             raise UsageError(f"{parameter.opts[-1]} needs {mode}")
 
 
+def reject_other_options(mode: str, *used: str) -> None:
+    """Raise UsageError if the user has given any parameter but the `used` ones, which are all that `mode` takes."""
+    for name, parameter in given_parameters().items():
+        if name not in used:
+            given = parameter.opts[-1] if isinstance(parameter, click.Option) else parameter.human_readable_name
+            raise UsageError(f"{given} cannot be used with {mode}")
+
+
 def forward_to(command: click.Command, mode: str, consumed: Collection[str], **values: Any) -> int:
     """Run `command` with `values` and the parameters that the user has given, except the `consumed` ones.
 

@@ -54,7 +54,7 @@ def prove(
     exit code is 0 when none is open, and 3 when one is or Ctrl-C ended the work.
     """
     if not any(map(_is_model_name, ids)):
-        reject_options("a model, such as rst or my_algorithm.py:Mine", "trace_target", *model_values)
+        reject_options("a model, such as rst or my_algorithm.py:Mine", "trace_target", "open", *model_values)
         return _prove_claims(ids, seeds, condition_limit, folder, formulas, smt2, json_target)
     if len(ids) > 1:
         raise UsageError(f"{' '.join(ids)}: name one model, or any number of claims")

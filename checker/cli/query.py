@@ -10,6 +10,7 @@ from precede.checker.api.sql_query import QueryOptions, run_query
 from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.progress import ProgressLine
 from .declared_options import declared_options
+from .modes import reject_options, reject_other_options
 from .options import STDOUT, json_option, probe_targets, write_json
 from .result_output import report
 
@@ -28,11 +29,14 @@ def query(tables: bool, csv: str | None, json_target: str | None, **values: Any)
     if tables:
         from precede.checker.spark.explore.queries import describe_tables
 
+        reject_other_options("--tables, which runs no query", "tables", "folder")
         click.echo(describe_tables())
         return HOLDS
     options = QueryOptions(csv=None if csv == STDOUT else csv, **values)
     if csv == json_target == STDOUT:
         raise UsageError("--csv - and --json - both want standard output")
+    if options.parquet is not None and csv is None and json_target is None:
+        reject_options("--csv or --json: --parquet writes all rows, unless the query has a LIMIT", "rows")
     probe_targets(json_target)
     with ProgressLine() as progress:
         result = run_query(options, progress)

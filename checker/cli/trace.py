@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -18,6 +19,7 @@ from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_bytes, write_text
 from precede.checker.support.progress import ProgressLine, counted
 from .declared_options import declared_options
+from .modes import reject_options
 from .options import (
     STDOUT,
     ascii_option,
@@ -262,6 +264,10 @@ def export(file: Path, format: str | None, output: str, model: str | None, **hin
     name = "Trace" if output == STDOUT else Path(output).stem
     trace = _read_any(file, hints)
     format = format or EXPORT_ENDINGS.get(Path(output).suffix.lower())
+    if format not in (None, "python", "javascript"):
+        reject_options("--to python or --to javascript: the other formats hold only the recorded run", "model")
+    if format == "itf":
+        reject_options("a format that draws messages: ITF holds only the states", *hints)
     if format is not None and format in FIGURE_ENDINGS.values():
         return _write_figure(trace, format, output)
     if format is None and not getattr(trace, "is_of_replicas", False):
@@ -309,9 +315,12 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     from precede.checker.output.interchange.trace_import import import_trace
 
     hints = {name: values.pop(name) for name in ("messages", "sender", "receiver")}
-    trace = _apply_hints(import_trace(file, model, lambda: build_problem(model or "", **values)), hints)
+    load_problem = cache(lambda: build_problem(model or "", **values))
+    trace = _apply_hints(import_trace(file, model, load_problem), hints)
     if not isinstance(trace, Trace) and any(value not in (None, (), "forbidden") for value in values.values()):
         raise UsageError(f"{file}: bounds and readings describe a model; name it with --model, or leave them out")
+    if isinstance(trace, Trace) and not load_problem.cache_info().misses:
+        reject_options(f"the output of another tool: {file} has its own bounds, readings and parameters", *values)
     save_trace(trace, output)
     count, name = (len(trace.steps), trace.model) if isinstance(trace, Trace) else (len(trace.actions), trace.module)
     click.echo(f"{counted(count, 'step')} of {printable(name)}, written to {output}")
@@ -352,6 +361,9 @@ def html(
     if output is None and max_states is None:
         max_states = notebook.MAX_BRANCH_STATES
     traces = [_read_any(file, hints) for file in files]
+    if not any(isinstance(trace, Trace) for trace in traces):
+        needed = f"the trace of a model: {files[0]} is a run of a TLA+ specification, which no model can follow"
+        reject_options(needed, "model", "program", "beside", "max_states")
     second = None if beside is None else load_model(beside, readings, settings)
     share = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
     documents = []
@@ -359,7 +371,7 @@ def html(
         for file, trace in zip(files, traces, strict=True):
             progress.update(f"{file.name}: exploring the states around the run")
             if not isinstance(trace, Trace):
-                if second is not None or (model is not None and len(files) == 1):
+                if second is not None:
                     raise UsageError(f"{file} is a run of a TLA+ specification, which no model can follow")
                 documents.append(build_view(trace))
             elif second is None:

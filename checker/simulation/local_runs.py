@@ -6,7 +6,7 @@ A wait is *false* if all messages that must come first are already delivered.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from statistics import fmean
@@ -20,7 +20,7 @@ from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError
 from precede.checker.support.formats import SIMULATION
 from precede.models import Model
-from .outcome import COMPONENT_METRICS, COUNTS, compute_run_metrics, explain_missing_evidence
+from .outcome import COMPONENT_METRICS, COUNTS, HEADERS_NOTE, compute_run_metrics, explain_missing_evidence
 from .workload import Workload, generate_schedule
 
 SUMMED_METRICS = (*COUNTS, "evaluated", "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
@@ -58,6 +58,7 @@ class SimulationResult(JobResult):
         """Yield the table of metrics, and remarks about it."""
         runs, seeds = self.figures["runs"], self.seeds_with_violations
         yield from format_table([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
+        yield f"\n{HEADERS_NOTE}"
         if not self.figures["sends"]:
             yield NO_SENDS
         if note := explain_missing_evidence(self.figures.get("evaluated"), self.workload.dependence):
@@ -84,6 +85,14 @@ class SimulationResult(JobResult):
 
 def _format_figure(value: float | None) -> str:
     return "not measured" if value is None else f"{value:,}" if isinstance(value, int) else f"{value:,.6g}"
+
+
+def require_effective(load: Workload, models: Iterable[LoadedModel]) -> None:
+    """Raise UsageError for a parameter of the workload that would change the runs of none of the models."""
+    if load.load != "multicast" and load.destinations != Workload.destinations:
+        raise UsageError(f"--destinations needs --load multicast, and the load is {load.load}")
+    if load.dependence is not None and not any(loaded.model.semantic for loaded in models):
+        raise UsageError("--dependence needs a model with semantic order, such as gk")
 
 
 def simulate_seeds(

@@ -2,6 +2,8 @@
 
 The declaration gives the command-line flag with its help, the Python keyword, and the values that both accept. So a
 command and its Python function report a mistake with the same line.
+
+An option takes effect or is refused: where a mode of the job would ignore it, the class calls `refuse_options`.
 """
 
 from __future__ import annotations
@@ -123,6 +125,21 @@ def flag_of(options: Any, name: str) -> str:
 def changed_fields(options: Any) -> list[str]:
     """Return the names of the fields of a dataclass that differ from their defaults."""
     return [each.name for each in fields(options) if getattr(options, each.name) != each.default]
+
+
+def refuse_options(options: Any, names: Collection[str], reason: str) -> None:
+    """Raise UsageError if one of the fields `names`, which would have no effect, differs from its default.
+
+    `reason` continues the message after the flag and says where the option belongs, as in "needs --follow".
+    """
+    for name in changed_fields(options):
+        if name in names:
+            raise UsageError(f"{flag_of(options, name)} {reason}")
+
+
+def refuse_other_options(options: Any, used: Collection[str], reason: str) -> None:
+    """Like `refuse_options`, for a mode that uses only the fields `used`. So it also refuses any future option."""
+    refuse_options(options, {each.name for each in fields(options)} - set(used), reason)
 
 
 def validate(options: Any, rules: Mapping[str, Rule] | None = None, without: Collection[str] = ()) -> None:

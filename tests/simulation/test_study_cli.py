@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from precede import simulate
 from precede.checker.cli import run
 from precede.checker.simulation import job
 from precede.checker.simulation.points import Point, run_point
@@ -94,9 +95,11 @@ def test_columns_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
         (["claims", "nowhere"], 153, "no such study file"),
         (["simulate", "nobody"], 2, "no model is called 'nobody'"),
         (["simulate", "gk"], 2, "give --dependence"),
-        (["simulate", "gk", "--dependence", "0.5"], 2, "made for fifo channels"),
+        (["simulate", "gk", "--dependence", "0.5", "--channel", "unordered"], 2, "made for fifo channels"),
         (["simulate", "ks-dynamic", "--channel", "fifo"], 75, "takes no joint steps"),
-        (["simulate", "bss"], 2, "give --load broadcast"),
+        (["simulate", "bss", "--load", "multicast"], 2, "give --load broadcast"),
+        (["simulate", "bss", "--destinations", "half"], 2, "--destinations needs --load multicast"),
+        (["compare", "rst", "ks", "--dependence", "0.5"], 2, "--dependence needs a model with semantic order"),
         (["simulate", "chains-two", "--engine", "kernel"], 2, "are compiled"),
         (["simulate", "rst", "--engine", "kernel", "--reading", "RST-1b"], 2, "are compiled"),
         (["simulate", "rst", "--delay", "-1"], 151, "delay -1.0"),
@@ -115,6 +118,23 @@ def test_invalid_arguments_give_an_error_and_write_nothing(
     assert run(["study", *arguments]) == code
     assert text in capsys.readouterr().err
     assert not list(tmp_path.iterdir()), "nothing is left"
+
+
+@pytest.mark.parametrize(
+    ("model", "load", "channel"),
+    [
+        ("bss", "broadcast", "unordered"),
+        (f"{Path(__file__).parents[1]}/cases/check/typos.py:Clocks", "broadcast", "unordered"),
+        ("sa-phases", "unicast", "unordered"),
+        ("isolated-buffers", "unicast", "fifo"),
+        ("ks", "multicast", "unordered"),
+    ],
+    ids=["bss", "own", "sa-phases", "isolated-buffers", "ks"],
+)
+def test_the_model_chooses_the_default_load_and_channel(model: str, load: str, channel: str) -> None:
+    result = simulate(model, processes=3, warmup=0, measured=5)
+    assert (result.exit_code, result.workload.load, result.workload.channel) == (0, load, channel)
+    assert "Bytes leave out packet headers" in repr(result)
 
 
 def test_a_folder_of_another_study_is_refused(begun: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

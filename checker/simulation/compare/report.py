@@ -15,6 +15,7 @@ from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED, Environm
 from precede.checker.support.files import require_writable, write_bytes, write_text
 from precede.checker.support.formats import STUDY_COMPARISON
 from precede.checker.support.verdicts import worst_exit_code
+from ..local_runs import require_effective
 from ..statistics import Row
 from ..workload import Workload
 from . import plan, summary
@@ -53,6 +54,7 @@ class LoadComparison(JobResult):
         workload["load"] = plan.choose_load(models, workload["load"])
         workload["channel"] = plan.choose_channel(models, workload["channel"])
         loads = [Workload(n, delay=mean, **workload) for n in sizes for mean in delays]
+        require_effective(loads[0], models.values())
         loads = [plan.with_run_length(load, warmup, measured) for load in loads]
         self.names, self.header, self.workload = list(models), header, workload
         self.columns = list(summary.COLUMNS) if verbose else summary.MAIN_COLUMNS
