@@ -133,6 +133,12 @@ class CheckOptions(LimitOptions, ProblemOptions):
         "can hide bugs.",
         section=Section.MODEL,
     )
+    black_box: bool = option(
+        False,
+        "Never read the variables of a Python program to see which of its states are equal. Slower, but the verdict "
+        "does not assume that they are all its state.",
+        section=Section.MODEL,
+    )
     timers: int | None = option(
         None,
         "How often the program's timer may fire until its process sends or delivers a new message, and how often "
@@ -308,7 +314,7 @@ class CheckOptions(LimitOptions, ProblemOptions):
 
         if self.replica is not None:
             return None
-        return build_program(self.program, self.merge_states, self.timers, self.answer_limit, self.atomic)
+        return build_program(self.program, self.merge_states, self.timers, self.answer_limit, self.atomic, self.black_box)
 
     def select_replica(self) -> ReplicaOptions | None:
         """Return the options for a replica, or None for another subject. A program says what it is when it starts.
@@ -474,6 +480,7 @@ def check(
     *,
     program: str | Path | Sequence[str | Path] | None = None,
     merge_states: bool = False,
+    black_box: bool = False,
     timers: int | None = None,
     answer_limit: float | None = None,
     atomic: bool = False,

@@ -14,7 +14,7 @@ from .programs import PROGRAM_FIELDS, program_options
 from .result_output import run_and_report
 
 
-@program_options("merge_states", "timers", "atomic")
+@program_options("merge_states", "black_box", "timers", "atomic")
 @click.command()
 @model_argument
 @declared_options(CheckOptions, without=PROGRAM_FIELDS)

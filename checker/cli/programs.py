@@ -16,7 +16,7 @@ from precede.checker.support.files import write_text
 from .declared_options import declared_options
 from .options import trace_file
 
-PROGRAM_FIELDS = ("program", "merge_states", "timers", "atomic", "answer_limit")
+PROGRAM_FIELDS = ("program", "merge_states", "black_box", "timers", "atomic", "answer_limit")
 EXAMPLES = {
     "python": "node.py",
     "javascript": "node.js",

@@ -244,6 +244,8 @@ class Result:
     """With `--sends auto`: why no larger bound was completed."""
     reduced: bool = False
     """Whether `distinct_states`, `transitions` and `depth` are those of a search with partial-order reduction."""
+    read_states: int | None = None
+    """If the verdict assumes that a program's variables are all its state: in how many states they were read."""
 
     def __post_init__(self) -> None:
         if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
@@ -285,7 +287,9 @@ class Result:
     def summarize(self) -> dict[str, Any]:
         """Return the number of sends, the verdicts and the warnings, as in the JSON field `completed`."""
         verdicts = {p.name: p.verdict for p in self.properties}
-        return {"sends": self.bounds.sends, "verdict": self.verdict, "properties": verdicts, "warnings": self.warnings}
+        read = {} if self.read_states is None else {"read_states": self.read_states}
+        summary = {"sends": self.bounds.sends, "verdict": self.verdict, "properties": verdicts}
+        return {**summary, "warnings": self.warnings, **read}
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `--json`; the package `formats` describes its fields."""
@@ -333,6 +337,7 @@ class Result:
             orbits=self.orbits,
             reduced=self.reduced,
             symmetry=self.symmetry,
+            read_states=self.read_states,
             omission_probability=self.omission_probability,
             seconds=round(self.seconds, 3),
             peak_memory_bytes=self.peak_memory_bytes,

@@ -38,8 +38,8 @@ class Program(ExternalProgram):
 
     `merge_states`: count states as one when the program reports the same `state` in them. `timers`: how often a timer
     may fire until its process sends or delivers a new message, and how often its clock may jump. `answer_limit`:
-    seconds to wait for one reply. `atomic`: the deliveries of one reply are a set. The steps raise ProgramError. Use it
-    in a `with` block to terminate its processes.
+    seconds to wait for one reply. `atomic`: the deliveries of one reply are a set. `black_box`: never read its variables
+    (`state_reading`). The steps raise ProgramError. Use it in a `with` block to terminate its processes.
     """
 
     direct = False
@@ -51,6 +51,7 @@ class Program(ExternalProgram):
     timers: int = DEFAULT_TIMERS
     answer_limit: float = DEFAULT_REPLY_TIMEOUT
     atomic: bool = False
+    black_box: bool = False
 
     @property
     def title(self) -> str:  # type: ignore[override]
@@ -216,11 +217,12 @@ def build_program(
     timers: int | None = None,
     answer_limit: float | None = None,
     atomic: bool = False,
+    black_box: bool = False,
 ) -> Program | None:
     """Build the `Program` that the user's options describe; None without a command. Raises UsageError."""
     if program is None:
         options = {"--merge-states": merge_states or None, "--timers": timers, "--answer-limit": answer_limit}
-        options["--atomic"] = atomic or None
+        options |= {"--atomic": atomic or None, "--black-box": black_box or None}
         for option, value in options.items():
             if value is not None:
                 raise UsageError(f"{option} is about a program: give --program COMMAND")
@@ -232,4 +234,4 @@ def build_program(
     if not isinstance(program, str):
         program = shlex.join(map(str, [Path(program).absolute()] if isinstance(program, os.PathLike) else program))
     timers = DEFAULT_TIMERS if timers is None else timers
-    return Program(program, merge_states, timers, answer_limit or DEFAULT_REPLY_TIMEOUT, atomic)
+    return Program(program, merge_states, timers, answer_limit or DEFAULT_REPLY_TIMEOUT, atomic, black_box)

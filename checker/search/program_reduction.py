@@ -69,7 +69,8 @@ UNTESTED_GUESS = (
 TESTED_GUESS = "states that seemed alike were searched as one, and were alike on all {:,} sequences of inputs"
 STATES_READ = (
     "precede read the program's variables, and tried each input once on each of its {:,} states: the verdict is right "
-    "only if it keeps nothing inside Python's library, and does not depend on the addresses of objects"
+    "only if it keeps nothing inside Python's library, and does not depend on the addresses of objects. "
+    "--black-box runs it on every sequence of inputs instead"
 )
 STATES_NOT_READ = "precede could not read the state of the program, which {}"
 VIOLATION_FOUND = "a violation was found; --engine states goes on to decide the other properties"
@@ -89,11 +90,12 @@ def may_guess(problem: Problem) -> bool:
 
 
 class _Test(NamedTuple):
-    """A test that a guess has passed: on so many input sequences, or only on a sample of them."""
+    """A test that a guess has passed: on so many input sequences, only on a sample of them, or by `read_states`."""
 
     sequences: int
     is_sampled: bool = False
     notes: tuple[str, ...] = ()
+    read_states: int | None = None
 
 
 class Guesser:
@@ -198,7 +200,7 @@ class Guesser:
         note = TESTED_GUESS.format(test.sequences)
         if self._program.merge_states:
             note += ', of which those with the same "state" were continued only once'
-        return replace(result, notes=(*result.notes, Detail(note), *test.notes))
+        return replace(result, notes=(*result.notes, Detail(note), *test.notes), read_states=test.read_states)
 
     def _is_real_violation(self, found: PropertyResult) -> bool:
         """Return whether the program itself makes the run of a counterexample, or gets stuck at the bound on timers."""
@@ -231,10 +233,10 @@ class Guesser:
             return _Test(sequences) if agrees and control.CLOCK not in answers.remarks else None
         watch.limits = replace(watch.limits, states=None)
         answers.close()
-        if sequences > READ_SEQUENCES and self._may_use_bulk and self._opaque is None:
+        if sequences > READ_SEQUENCES and self._may_use_bulk and self._opaque is None and not self._program.black_box:
             try:
                 states = self._test_by_reading(model, automata, watch)
-                return None if states is None else _Test(sequences, notes=(STATES_READ.format(states),))
+                return None if states is None else _Test(sequences, False, (STATES_READ.format(states),), states)
             except OpaqueProgram as reason:
                 self._opaque = str(reason)
                 answers.close()

@@ -2,6 +2,7 @@
 
 import os
 import shlex
+import shutil
 import sys
 from contextlib import closing
 from pathlib import Path
@@ -12,7 +13,9 @@ import pytest
 from precede import check
 from precede.checker.programs.child import ChildProcess
 from precede.checker.programs.control import STATE_REQUEST
+from precede.checker.render.report import format_verdict
 from precede.checker.search import dispatch, program_reduction
+from precede.checker.support.errors import UsageError
 from tests.common.fixtures.example_nodes import copy_example
 
 PYTHON = os.environ.get("PRECEDE_TEST_PYTHON", sys.executable)
@@ -113,6 +116,24 @@ def test_what_a_program_keeps_changes_its_digest(place):
     assert len(set(states[3:6])) == 3 and states[3] == states[6]
 
 
+COPIES = {
+    "string": ("a = b = str(10**9)", "b = str(10**9)", "a is b"),
+    "integer": ("a = b = int('1000')", "b = int('1000')", "a is b"),
+    "float": ("a = b = float('1')", "b = float('1')", "a is not b"),
+    "tuple": ("a = b = tuple('ab')", "b = tuple('ab')", "a is (b if line else None)"),
+    "constant": ("a = (lambda: 'one')()", "a = ''.join(['o', 'ne'])", "a is (lambda: 'one')()"),
+    "operator": ("from operator import is_; a = b = str(10**9)", "b = str(10**9)", "is_(a, b)"),
+}
+
+
+@pytest.mark.parametrize("kind", slow(COPIES, ("string",)))
+def test_an_equal_copy_changes_the_digest_of_a_program_that_compares_identities(kind):
+    reset, step, test = COPIES[kind]
+    states = read_states(in_loop(reset, f"is_same = {test}\n{step}"))
+    assert all(state.startswith("#state ") for state in states), states
+    assert states[0] != states[1] == states[2] and states[0] == states[3]
+
+
 COUNTING_LOOPS = {
     "enumerate": f"for _, line in enumerate(sys.stdin):\n    {ANSWER}",
     "outer loop": f"for _ in range(9):\n    input()\n    {ANSWER}",
@@ -141,6 +162,7 @@ FORGETTING_LOOPS = {
     "map": f"for line in map(str.strip, sys.stdin):\n    {USE}",
     "generator": f"def read():\n    for line in sys.stdin:\n        yield line\nfor line in read():\n    {USE}",
     "method": f"class C:\n    def read(self): return input()\nread = C().read\nwhile line := read():\n    {USE}",
+    "identity": f"NONE = object()\nfor line in sys.stdin:\n    line is NONE\n    {USE}",
     "annotations": f"{ANNOTATED}\nfor line in sys.stdin:\n    {USE}",
     "unused clock": f"import os, time\nDEBUG = os.environ.get('DEBUG')\nfor line in sys.stdin:\n    {USE}",
 }
@@ -160,7 +182,26 @@ WEAK = "import weakref\nclass C: pass\nc = C()\n"
 HINTED = "import typing\ndef f(x: '[n]'): pass"
 ONE_STEP = f"input(); {ANSWER}; input()"
 RUN_NODE = "import runpy\nfor n in range(9):\n    runpy.run_path('node.py')"
+ABSTRACT = "import abc, collections.abc\nclass A(abc.ABC): pass\n"
+HOOKED = "import abc\nclass A(abc.ABC):\n    __subclasshook__ = classmethod(lambda cls, other: bool(line))"
+OVERLOADED = "import typing\ndef f(): pass"
 OPAQUE = {
+    "abstract class": (in_loop("pass", "A.register(int)", ABSTRACT), "register"),
+    "abstract class of the library": (in_loop("pass", "collections.abc.Sized.register(int)", ABSTRACT), "register"),
+    "cache of subclasses": (in_loop("pass", "isinstance(0, A)", HOOKED), "__subclasshook__"),
+    "audit hook": (in_loop("n = 0", "pass", BUMP + "n = 0\nsys.addaudithook(bump)"), "addaudithook"),
+    "error handler": (
+        in_loop("n = 0", "'\\xe9'.encode('ascii', 'x')", BUMP + "import codecs\ncodecs.register_error('x', bump)"),
+        "register_error",
+    ),
+    "codec": (in_loop("n = 0", "'a'.encode('x')", BUMP + "import codecs\ncodecs.register(bump)"), "register"),
+    "garbage collector": (in_loop("n = 0", "pass", BUMP + "import gc\ngc.callbacks.append(bump)"), "bump"),
+    "warning": (in_loop("n = 0", "pass", BUMP + "import warnings\nwarnings.showwarning = bump"), "bump"),
+    "overloads": (in_loop("pass", "typing.get_overloads(f) or typing.overload(f)", OVERLOADED), "get_overloads"),
+    "capacity": (in_loop("a = []", "a.__sizeof__(); a.extend(range(99)); del a[50:]"), "__sizeof__"),
+    "extension": (in_loop("pass", "packer.pack(0)", "import msgpack\npacker = msgpack.Packer()"), "Packer"),
+    "iterator of a dict": (in_loop("pass", "next(keys)", "keys = iter(dict.fromkeys('ab'))"), "dict_keyiterator"),
+    "generator of random numbers": (in_loop("pass", "r.random()", "import random\nr = random.Random(1)"), "Random"),
     "file": (in_loop("pass", "open('count', 'a').write('.')"), "a file"),
     "open file": (in_loop("pass", "file.write('.')", "import io\nfile = io.StringIO()"), "StringIO"),
     "environment": (in_loop("pass", "os.environ['N'] = '1'", "import os"), "module os"),
@@ -223,19 +264,105 @@ HIDING_PLACES = {
 }
 
 
-def check_echo(monkeypatch, *changes):
+def check_echo(monkeypatch, *changes, **options):
     """Check majority echo with acknowledgements as if its sequences were too many to be tested, even by a sample."""
     monkeypatch.setattr(dispatch, "INITIAL_SEARCH_STATES", 20)
     monkeypatch.setattr(program_reduction, "READ_SEQUENCES", 0)
     monkeypatch.setattr(program_reduction, "TOO_MANY_SEQUENCES", 0)
     monkeypatch.setattr(program_reduction, "sample_chunks", lambda *_, count: iter(()))
     copy_example("majority_echo.py", *changes)
-    return check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO).result
+    return check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO, **options).result
 
 
 def test_the_verdict_says_that_it_rests_on_the_reading(monkeypatch):
     result = check_echo(monkeypatch)
     assert result.verdict == "holds" and "precede read the program's variables" in " ".join(result.notes)
+    assert ", assuming that the program has no state outside the variables that were read" in format_verdict(result)
+    assert result.as_json()["read_states"] == result.read_states > 0
+
+
+def test_a_black_box_is_not_read(monkeypatch):
+    monkeypatch.delattr(program_reduction, "StateReader")
+    result = check_echo(monkeypatch, black_box=True)
+    assert (result.verdict, result.as_json()["read_states"]) == ("incomplete", None)
+
+
+def test_only_a_program_can_be_a_black_box():
+    with pytest.raises(UsageError, match="--black-box is about a program"):
+        check("bss", black_box=True)
+
+
+BUG = """\
+    is_ack = "ack" in event.get("body", ())
+    if event["type"] == "init":
+        {reset}
+    elif is_ack and event["from"] == me:
+        {mark}
+    elif is_ack and {is_marked} and not delivered:
+        delivered = sorted(done)
+"""
+"""A process delivers again if its own acknowledgement has come before another one."""
+HIDDEN_MARKS = {
+    "identity": ("", "a = b = str(10**9)", "b = str(10**9)", "a is not b"),
+    "abstract class": (
+        "import abc\nclass A(abc.ABC): pass\n", "C = type('C', (), {})", "A.register(C)", "issubclass(C, A)"
+    ),
+    "closure": (
+        "def make():\n    marks = []\n    return marks.append, lambda: bool(marks)\n", "mark, is_marked = make()",
+        "mark(0)", "is_marked()",
+    ),
+    "iterator": ("", "marks = iter([0])", "next(marks, 0)", "not marks.__length_hint__()"),
+    "file": ("import tempfile\nfile = tempfile.TemporaryFile()\n", "file.seek(0)", "file.seek(1)", "file.tell()"),
+    "extension": ("import array\n", "marks = array.array('b')", "marks.append(0)", "marks"),
+}  # fmt: skip
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("place", HIDDEN_MARKS)
+def test_a_wrong_program_with_hidden_state_is_refuted(monkeypatch, place):
+    monkeypatch.setattr(dispatch, "INITIAL_SEARCH_STATES", 20)
+    monkeypatch.setattr(program_reduction, "READ_SEQUENCES", 0)
+    before, reset, mark, is_marked = HIDDEN_MARKS[place]
+    bug = BUG.format(reset=reset, mark=mark, is_marked=is_marked)
+    changes = ("options = ", before + "options = "), ("    answer = {", bug + "    answer = {")
+    copy_example("majority_echo.py", *changes)
+    result = check(program=f"{shlex.quote(PYTHON)} majority_echo.py loop acks", **ECHO).result
+    assert [p.name for p in result.properties if p.verdict == "violated"] == ["Integrity"]
+
+
+NODE_ECHO = """\
+const make = () => { let isMarked = false; return [() => { isMarked = true; }, () => isMarked]; };
+let me, all, done, mark, isMarked;
+require("readline").createInterface({input: process.stdin}).on("line", (line) => {
+  const event = JSON.parse(line), answer = {packets: [], delivered: []};
+  if (event.type === "init") {
+    [me, done, [mark, isMarked]] = [event.me, [], make()];
+    all = Array.from({length: event.processes}, (_, index) => index + 1);
+  } else if (event.type === "send") {
+    answer.packets = all.map((to) => ({to, body: {name: event.message}}));
+  } else if (event.body.name) {
+    done.push(event.body.name);
+    answer.delivered = [event.body.name];
+    answer.packets = all.flatMap((to) => [1, 2].map((ack) => ({to, body: {ack}})));
+  } else if (event.from === me) {
+    mark();
+  } else if (IS_WRONG && isMarked()) {
+    answer.delivered = done;
+  }
+  console.log(JSON.stringify(answer));
+});
+"""
+
+
+@pytest.mark.external
+@pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
+@pytest.mark.parametrize(("is_wrong", "verdict"), [("true", "violated"), ("false", "holds")])
+def test_a_program_in_node_is_never_read(monkeypatch, is_wrong, verdict):
+    monkeypatch.setattr(dispatch, "INITIAL_SEARCH_STATES", 20)
+    monkeypatch.setattr(program_reduction, "READ_SEQUENCES", 0)
+    Path("echo.js").write_text(NODE_ECHO.replace("IS_WRONG", is_wrong))
+    result = check(program="node echo.js", **ECHO).result
+    assert (result.verdict, result.read_states) == (verdict, None)
 
 
 @pytest.mark.parametrize("place", slow(HIDING_PLACES, ("global",)))

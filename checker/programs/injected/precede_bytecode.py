@@ -98,6 +98,28 @@ def _list_all_uses(code: CodeType) -> set[tuple[str, str]]:
     return {use for each in instructions for use in _list_uses(each) if use[0] != LOCAL}
 
 
+def _may_compare_identities(code: CodeType) -> bool:
+    """Return whether this code, or code inside it, applies `is` to what may be two equal strings, numbers or tuples."""
+    instructions = list(dis.get_instructions(code))
+    for operand, each in zip(instructions, instructions[1:]):  # noqa: B905, RUF007 (older Pythons)
+        is_singleton = operand.opname == "LOAD_CONST" and (operand.argval is None or type(operand.argval) is bool)
+        is_class = operand.opname == "LOAD_ATTR" and operand.argval == "__class__"  # as in a dataclass's `__eq__`
+        if each.opname == "IS_OP" and (each.is_jump_target or not (is_singleton or is_class)):
+            return True
+    return any(_may_compare_identities(each) for each in code.co_consts if isinstance(each, CodeType))
+
+
+def _list_constants(constants: tuple) -> list:
+    """Return the strings, numbers and tuples among some constants, and those inside their code and frozen sets."""
+    found = []
+    for each in constants:
+        if isinstance(each, (CodeType, frozenset)):  # noqa: UP038 (older Pythons)
+            found += _list_constants(each.co_consts if isinstance(each, CodeType) else tuple(each))
+        elif type(each) in (str, bytes, int, float, tuple):
+            found.append(each)
+    return found
+
+
 def _stack_effect(instruction: dis.Instruction, is_jump: bool) -> int:
     """Like `dis.stack_effect`, which for these three instructions does not tell what really is on the stack."""
     if instruction.opname == "CALL":
@@ -125,6 +147,8 @@ class Analysis:
         cells = [name for name in code.co_cellvars if name not in code.co_varnames]
         self.variables = (*code.co_varnames, *cells, *code.co_freevars)
         """The names of the slots of a frame that come before its value stack."""
+        self.compares_identities = _may_compare_identities(code)
+        self.constants = _list_constants(code.co_consts)
         self._names: Names | None = None
         self._positions: dict[int, Position] = {}
 

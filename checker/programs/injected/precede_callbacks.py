@@ -7,6 +7,8 @@ read, and so is all that it can hand over.
 
 from __future__ import annotations
 
+import _codecs
+import codecs
 import gc
 import sys
 from _weakref import ref
@@ -14,11 +16,31 @@ from collections.abc import Callable, Iterable
 from functools import lru_cache
 from types import FrameType, FunctionType, GeneratorType, ModuleType
 
+import precede_virtual as virtual
 from precede_bytecode import Opaque, analyse
 
-REGISTRIES = {"copyreg", "weakref"}
+REGISTRIES = {"copyreg", "gc", "warnings", "weakref"}
 """The modules that call what the program has registered with them, even if it never names them again."""
 _NOT_FOLLOWED = ModuleType, FrameType, type(lru_cache(len))  # the caches of `typing` hold the program's classes
+
+_native_registrations: list[str] = []
+"""The functions that have been called to store a callback in the interpreter itself, where it cannot be found."""
+
+
+def watch_registrations() -> None:
+    """Note from now on each call that registers an audit hook, a codec or a codec's error handler."""
+
+    def watch(module: ModuleType, name: str) -> None:
+        def register(*arguments):
+            _native_registrations.append(f"{module.__name__}.{name}")
+            return real(*arguments)
+
+        real = virtual.patch(module, name, virtual.Function(register))
+
+    watch(sys, "addaudithook")
+    for module in (codecs, _codecs):
+        watch(module, "register")
+        watch(module, "register_error")
 
 
 def refuse_callbacks(packages: set[str], find_library: Callable[[dict], str | None]) -> None:
@@ -33,6 +55,8 @@ def refuse_callbacks(packages: set[str], find_library: Callable[[dict], str | No
         # The methods that the library generates for its named tuples belong to no module.
         return find_library(function.__globals__) is None and function.__globals__.get("__name__") in sys.modules
 
+    if _native_registrations:
+        raise Opaque(f"has called {_native_registrations[0]}")
     modules = [each for each in sys.modules.values() if type(each) is ModuleType]
     held = [vars(each) for each in modules if find_library(vars(each)) in packages | REGISTRIES]
     objects = gc.get_objects()

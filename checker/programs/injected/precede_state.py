@@ -23,18 +23,20 @@ from itertools import chain, count
 import precede_memory as memory
 import precede_virtual as virtual
 from precede_bytecode import Names, Opaque, Position, analyse
-from precede_callbacks import refuse_callbacks
+from precede_callbacks import refuse_callbacks, watch_registrations
 
 PURE_MODULES = {
-    "__future__", "_abc", "_bisect", "_collections", "_collections_abc", "_functools", "_heapq", "_json", "_operator",
+    "__future__", "_bisect", "_collections", "_collections_abc", "_functools", "_heapq", "_json", "_operator",
     "abc", "bisect", "builtins", "collections", "copy", "dataclasses", "enum", "functools", "heapq", "itertools",
     "json", "math", "operator", "re", "reprlib", "string", "types", "typing",
 }  # fmt: skip
 IMPURE_BUILTINS = {
     "__import__", "breakpoint", "compile", "dir", "eval", "exec", "globals", "id", "locals", "open", "vars",
 }  # fmt: skip
-IMPURE_FUNCTIONS = {("dataclasses", "fields"), ("typing", "get_type_hints")}
-"""The functions of these modules that return or evaluate something that is not read."""
+IMPURE_FUNCTIONS = {
+    ("abc", "register"), ("dataclasses", "fields"), ("typing", "get_overloads"), ("typing", "get_type_hints"),
+}  # fmt: skip
+"""The functions of these modules that change, return or evaluate something that is not read."""
 CLASS_METADATA = {
     "__annotations__", "__dataclass_fields__", "__dataclass_params__", "__dict__", "__orig_bases__", "__parameters__",
     "__slotnames__", "__weakref__", "_abc_impl",
@@ -42,14 +44,16 @@ CLASS_METADATA = {
 """The attributes of a class that are not read."""
 MODULE_METADATA = {"__annotations__", "__builtins__", "__loader__", "__spec__"}
 REFLECTION = CLASS_METADATA | MODULE_METADATA | {
-    "__code__", "__getattribute__", "__globals__", "__self__", "__subclasses__", "__traceback__",
-    "ag_frame", "cr_frame", "gi_frame",
+    "__alloc__", "__code__", "__getattribute__", "__globals__", "__self__", "__sizeof__", "__subclasses__",
+    "__traceback__", "ag_frame", "cr_frame", "gi_frame",
 }  # fmt: skip
 """The attributes by which code could get at something that is not read."""
 STREAM_ATTRIBUTES = {"buffer", "encoding", "errors", "flush", "mode", "name", "readline", "write", "writelines"}
 """What the program may use of its standard streams. With these, it has always read whole lines."""
 
 _ATOMS = {type(None), bool, int, str, bytes, type(...), type(NotImplemented)}
+_IMMUTABLES = {int, float, str, bytes, tuple}
+"""The types of which only `is` can tell two equal objects apart."""
 _NATIVE_METHODS = types.WrapperDescriptorType, types.MethodDescriptorType
 _IMMUTABLE_TYPE = 1 << 8
 _LIBRARY_MODULES = getattr(sys, "stdlib_module_names", ())
@@ -67,7 +71,8 @@ _computed_names: set[str] = set()
 
 
 def install() -> None:
-    """Note the standard streams, and watch the attribute names that the program computes."""
+    """Note the standard streams, and watch the program's callbacks and the attribute names that it computes."""
+    watch_registrations()
     for name in ("stdin", "stdout", "stderr"):
         stream = getattr(sys, name)
         _streams.update({id(stream): (name, stream), id(stream.buffer): (f"{name}.buffer", stream.buffer)})
@@ -176,11 +181,16 @@ def _is_native(cls: type) -> bool:
 
 
 class _Reader:
-    """Writes one state as a list of tokens. A tuple begins an object, and tells how many values belong to it."""
+    """Writes one state as a list of tokens. A tuple begins an object, and tells how many values belong to it.
 
-    def __init__(self, frames: list[types.FrameType]) -> None:
-        self.tokens: list = []
-        self._frames = frames
+    With `keeps_identities`, the tokens also tell which equal strings, numbers and tuples are one and the same.
+    """
+
+    def __init__(self, frames: list[types.FrameType], keeps_identities: bool) -> None:
+        self.tokens: list = [keeps_identities]
+        self.compares_identities = False
+        """Whether some code that was met may apply `is` to such values."""
+        self._frames, self._keeps_identities = frames, keeps_identities
         self._numbers: dict[int, int] = {}
         self._objects: list = []
         """The objects that have a number. This keeps them alive, so that no id is used twice."""
@@ -215,20 +225,27 @@ class _Reader:
         tokens = self.tokens
         tokens.append((kind, len(values)))
         for value in values:
+            if self._keeps_identities and type(value) in _IMMUTABLES:
+                if id(value) not in self._numbers:
+                    self._give_number(value)
+                tokens.append(("identity", self._numbers[id(value)]))
             if type(value) in _ATOMS:
                 tokens.append(value)
             else:
                 self._read(value)
 
+    def _give_number(self, value: object) -> None:
+        self._numbers[id(value)] = len(self._objects)
+        self._objects.append(value)
+
     def _read(self, value: object) -> None:
         cls = type(value)
-        if cls is tuple or cls is float:  # nothing can change them, so it does not matter which are the same
+        if cls is tuple or cls is float:  # nothing can change them, so only `is` sees which are the same
             self._read_all(cls.__name__, _READERS[cls](value))
         elif id(value) in self._numbers:
             self.tokens.append((self._numbers[id(value)],))
         else:
-            self._numbers[id(value)] = len(self._objects)
-            self._objects.append(value)
+            self._give_number(value)
             if cls in _CONTAINERS:
                 self._read_all(cls.__name__, _READERS[cls](value))
             else:
@@ -268,7 +285,14 @@ class _Reader:
         place = position.instruction.offset + (4 if position.instruction.opname == "PRECALL" else 0)
         objects = [memory.object_at(address) if address else _UNSET for address in values]
         self._read_all("frame", [_digest_code(analysis), place, *objects])
+        self._read_constants(analysis)
         self._read_names(position.live, frame.f_globals, frame.f_builtins)
+
+    def _read_constants(self, analysis) -> None:
+        """Note whether some code of the program compares identities. If any does, read the constants of this one."""
+        self.compares_identities |= analysis.compares_identities
+        if self._keeps_identities:
+            self._read_all("constants", analysis.constants)
 
     def _read_names(self, names: Names, variables: dict, builtin_variables: dict) -> None:
         """Read the global variables and the modules that some code uses."""
@@ -295,6 +319,7 @@ class _Reader:
             _require_pure(package, function.__name__)
         self._read_all("function", [_digest_code(analysis), *labels, *parts])
         if package is None:
+            self._read_constants(analysis)
             self._read_names(analysis.list_names(), function.__globals__, function.__builtins__)
 
     def _read_builtin(self, function: types.BuiltinFunctionType) -> None:
@@ -307,6 +332,7 @@ class _Reader:
             return
         if owner is builtins and name in IMPURE_BUILTINS:
             raise Opaque(f"uses {name}")
+        self.compares_identities |= owner.__name__ == "_operator" and name in ("is_", "is_not")
         if function is not sys.exit:
             _require_pure(_find_library(vars(owner)) or f"{owner.__name__}, which is native", name)
         self._read_all("builtin", [owner.__name__, name])
@@ -334,11 +360,15 @@ class _Reader:
         if package is not None:
             _require_pure(package, cls.__name__)
             self._read_all("library class", [cls.__module__, cls.__qualname__])
-            self._namespaces += [(vars(base), set()) for base in cls.__mro__ if not base.__flags__ & _IMMUTABLE_TYPE]
+            bases = (*cls.__mro__, *type(cls).__mro__)  # it also has the methods of its metaclass
+            self._namespaces += [(vars(base), set()) for base in bases if not base.__flags__ & _IMMUTABLE_TYPE]
             return
         attributes = {name: value for name, value in vars(cls).items() if name not in CLASS_METADATA}
         if "__del__" in attributes:
             raise Opaque("defines __del__")
+        hook = getattr(attributes.get("__subclasshook__"), "__func__", None)
+        if type(hook) is types.FunctionType and _find_library(hook.__globals__) is None:
+            raise Opaque("defines __subclasshook__, whose results Python caches")
         self._read_all("class", [cls.__name__, cls.__qualname__, type(cls), cls.__mro__, *_read_dict(attributes)])
 
     def _read_instance(self, value: object, cls: type) -> None:
@@ -469,6 +499,9 @@ def digest_state(frame: types.FrameType) -> str:
         raise Opaque("has several threads")
     if sys.exc_info()[0] is not None or sys.gettrace() or sys.getprofile():
         raise Opaque("waits for input while it handles an exception, or is traced")
-    reader = _Reader(_list_frames(frame))
-    reader.read_program()
+    for keeps_identities in (False, True):
+        reader = _Reader(_list_frames(frame), keeps_identities)
+        reader.read_program()
+        if not reader.compares_identities:
+            break
     return blake2b(ascii(reader.tokens).encode(), digest_size=16).hexdigest()

@@ -38,6 +38,7 @@ RESULT = Format(
         "completed.properties": (dict, "by name"),
         "completed.properties.*": (CheckVerdict, "the verdict on the property within it"),
         "completed.warnings": (list[str], "the warnings on these verdicts, a string for each"),
+        "completed.read_states": (NotRequired[int], "as `read_states`; absent if no variables were read"),
         "auto_stopped": (Added[str | None], "with `--sends auto`, why no larger bound was completed; else null"),
         "model": (str, "the model as it was named"),
         "program": (
@@ -87,6 +88,11 @@ RESULT = Format(
         "symmetry": (
             Added[str | None],
             "with symmetry reduction: verified (on every call) or assumed (tested on some); else null",
+        ),
+        "read_states": (
+            Added[int | None],
+            "if the verdict assumes that a Python program has no state outside the variables that precede read, the "
+            "number of states in which it read them; else null, as always with `--black-box`",
         ),
         "orbits": (int | None, "with symmetry, the number of states up to a renaming of processes; else null"),
         "reduced": (
