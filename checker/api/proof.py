@@ -54,8 +54,8 @@ class ProveOptions:
     properties: tuple[Property, ...] = option_like(
         ProblemOptions,
         "properties",
-        help="A property to prove besides CausalOrder, or path.py:name for your own; may be repeated.  "
-        "[default: what the model claims]",
+        help="A property to prove, or path.py:name for your own; may be repeated. CausalOrder is added if the model "
+        "claims it.  [default: what the model claims]",
     )
     hints: tuple[Property, ...] = option(
         (),

@@ -46,6 +46,7 @@ HEADINGS = {
 }
 MAX_LOST_SHOWN = 3
 INTERNAL_ERROR = "this is a fault of precede: please report it"
+NEEDS_CAUSAL_ORDER = "its proof needs CausalOrder"
 FINITE_PAST_LEMMA = "a causal past is finite"
 CRASH_LEMMA = "a crashed process, and a packet that its crash cuts off, behave like slow ones that have not moved yet"
 CRASH_LIVENESS_LEMMA = (
@@ -98,6 +99,7 @@ class Outcome(JobResult):
     rewrite: str | None = None  # how to write the model so that a proof which has failed may succeed
     hit_limit: bool = False  # whether a proof failed at a limit that `--effort` raises
     only_for_copies: list[str] = field(default_factory=list)  # proved properties that cannot be applied to signals
+    has_causal_order_lemma: bool = False  # whether CausalOrder is none of the properties, but was proved for their sake
 
     @property
     def skipped(self) -> Counter[str]:
@@ -220,7 +222,8 @@ class Outcome(JobResult):
             scope += f"any number of crashes{describe_send_atomicity(bounds)}" if bounds.crashes else "no faults"
             if self.question.calls.model.semantic:
                 scope += ", ordering only messages that depend on each other"
-            yield f"{word} for {scope}{report.unchecked_order_suffix(self.names)}"
+            scope += "" if self.has_causal_order_lemma else report.unchecked_order_suffix(self.names)
+            yield f"{word} for {scope}"
             yield from warning_lines(self.warnings)
             yield ""
             yield from self._format_property_table()
@@ -235,8 +238,11 @@ class Outcome(JobResult):
         return format_table([name, verdict, reasons.get(name) or ""] for name, verdict in self.verdicts.items())
 
     def _why_unproved(self, name: str) -> str | None:
-        depends = "CausalOrder" in self.reasons and name not in self.violated and name not in self.proved
-        return self.reasons.get(name, "its proof needs CausalOrder" if depends else None)
+        if name in self.reasons or name in (*self.proved, *self.violated) or "CausalOrder" not in self.reasons:
+            return self.reasons.get(name)
+        if "CausalOrder" in self.names:
+            return NEEDS_CAUSAL_ORDER
+        return f"{NEEDS_CAUSAL_ORDER} as a lemma: {self.reasons['CausalOrder']}"
 
     def _format_hypotheses(self) -> Iterator[str]:
         if self.hypotheses:
@@ -251,6 +257,8 @@ class Outcome(JobResult):
         caveat = f"; for {self.hard}, other seeds hit the resource limit" if self.hard else ""
         count_text = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
         yield f"  Z3 proved {count_text} with {counted(self.seeds, 'seed')}{caveat}"
+        if self.has_causal_order_lemma:
+            yield "  they include those of CausalOrder, which the proof uses as a lemma"
         yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
         yield f"  the translation is not verified; it agreed with Python on {self.values:,} values in random runs"
         for count, what, sends in (

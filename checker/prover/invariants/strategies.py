@@ -11,6 +11,9 @@ The strategies that apply are tried in this order:
 - `EventClockStrategy`, if a clock also advances at deliveries;
 - the general one: `NetworkStrategy` for a model that is not direct, else `WeakOrderStrategy` or
   `CausalPastStrategy`.
+
+All but `WeakOrderStrategy` assume causal order. If the problem lacks that property, they prove it as a lemma; a direct
+model gets `WeakOrderStrategy` before them, and any other `OrderFreeStrategy` after them.
 """
 
 from __future__ import annotations
@@ -40,6 +43,7 @@ from .base.candidates import Conjunct
 from .base.conditions import DirectConditions
 from .base.event_clocks import EventClockStrategy, counts_events
 from .base.houdini import InvariantSearch
+from .base.order_free import OrderFreeConditions, find_order_free_candidates, is_order_free
 from .base.sampling import Samples, sample_direct
 from .base.strategy import Strategy
 from .ghost_counters.strategy import create_ghost_strategy
@@ -56,12 +60,35 @@ from .weak_order.user_properties import WeakPropertyInterpreter
 
 
 def choose_strategies(
-    problem: Problem, hints: Sequence[UserProperty], on_progress: Callable[[str], None]
-) -> Iterator[Strategy[Any] | Unsupported]:
+    problem: Problem, hints: Sequence[UserProperty], on_progress: Callable[[str], None],
+    may_keep_causal_order: Callable[[], bool] = lambda: True,
+) -> Iterator[Strategy[Any] | Unsupported]:  # fmt: skip
     """Yield the strategies that fit the model, best first; an Unsupported error for one whose translation fails.
 
+    `may_keep_causal_order` is asked before CausalOrder is tried as a lemma. If it says no, there may be no strategy.
     Raises UsageError for a channel that no theory covers.
     """
+    model, properties = problem.calls.model, problem.properties
+    if "CausalOrder" in properties or (model.direct and "Minimality" not in properties):
+        yield from _choose_by_model(problem, hints, on_progress)
+    if "CausalOrder" in properties or (model.direct and model.semantic):
+        return
+    if may_keep_causal_order():
+        yield from _choose_by_model(replace(problem, properties=("CausalOrder", *properties)), hints, on_progress)
+    if not model.direct and not all(isinstance(item, str) for item in properties):
+        try:
+            encoding = _translate_model(problem)
+        except Unsupported as error:
+            yield error
+            return
+        if isinstance(encoding, SymbolicProtocol) and is_order_free(encoding):
+            yield OrderFreeStrategy(problem, encoding, on_progress)
+
+
+def _choose_by_model(
+    problem: Problem, hints: Sequence[UserProperty], on_progress: Callable[[str], None]
+) -> Iterator[Strategy[Any] | Unsupported]:
+    """Yield the strategies for a problem that has CausalOrder among its properties, or a direct model."""
     weak_order = problem.calls.model.semantic or "CausalOrder" not in problem.properties
     if not weak_order and (ghost_strategy := create_ghost_strategy(problem, on_progress)):
         yield ghost_strategy
@@ -121,6 +148,8 @@ class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
 class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
     """The strategy for a direct model that guarantees an order weaker than causal order."""
 
+    assumes_causal_order = False
+
     def sample_runs(self) -> Samples:
         """Sample random runs, which may violate causal order."""
         return sample_weak(self.loaded, self.encoding, self.bounds, self.on_progress)
@@ -142,6 +171,25 @@ class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
         """Build the interpretations under the proof plan that the search has chosen."""
         return list(self.weak_search.build_interpretations(**subject))
+
+
+class OrderFreeStrategy(Strategy[SymbolicProtocol]):
+    """The strategy for the user's properties of a model that is not direct, and may violate causal order."""
+
+    assumes_causal_order = False
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs, each up to its first violation of causal order."""
+        return sample_protocol(self.loaded, self.encoding, self.bounds, self.on_progress, RELAY_RUNS, IteratingObserver)
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create a search without the usual templates, which all speak of causal pasts."""
+        names = [item.name for item in self.problem.properties if not isinstance(item, str)]
+        conditions = OrderFreeConditions(self.encoding, self.bounds, names)
+        candidates = [*hints, *find_order_free_candidates(self.encoding, samples)]
+        return InvariantSearch(conditions, [], candidates, self.on_progress, effort, deadline)
 
 
 class NetworkStrategy(Strategy[SymbolicProtocol]):

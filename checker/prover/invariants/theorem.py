@@ -3,6 +3,9 @@
 It model-checks a small bound, then tries each strategy: sample runs, infer an invariant, recheck it without Z3, and
 test the result in long runs. For properties that stay open, it searches larger runs, then long runs, for a
 counterexample.
+
+Most theories assume causal order. If that is not among the properties, it is a *lemma*: it must be proved before them,
+but it gets no verdict, and its failure only leaves them open.
 """
 
 from __future__ import annotations
@@ -36,7 +39,7 @@ from precede.proofs.framework.solver import defer_signals
 from ..long_runs import STUCK_CALL, run_long
 from ..smtlib import Query, render_terms
 from ..symexec import hypotheses
-from ..symexec.algorithm import CONTROL, STATE, source_location
+from ..symexec.algorithm import CONTROL, STATE
 from ..symexec.bookkeeping import Bookkeeping, ignoring_bookkeeping
 from ..symexec.obstacles import add_other_obstacles
 from ..symexec.protocol import SymbolicProtocol
@@ -46,9 +49,8 @@ from .base.candidates import Conjunct
 from .base.conditions import Condition, Theory
 from .base.sampling import Samples
 from .base.strategy import Strategy
-from .outcome import INTERNAL_ERROR, Outcome
-from .strategies import choose_strategies
-from .weak_order.houdini import needs_causal_order
+from .outcome import INTERNAL_ERROR, NEEDS_CAUSAL_ORDER, Outcome
+from .strategies import OrderFreeStrategy, choose_strategies
 
 PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality", "Agreement", "FifoOrder")
 NEED_TERMINATION = ("Delivery", "Agreement", "NoNeedlessDelay")
@@ -56,9 +58,10 @@ NEED_TERMINATION = ("Delivery", "Agreement", "NoNeedlessDelay")
 NOT_FOR_SIGNALS = (
     "proved of copies, but not of signals; to leave these out, begin with `if isinstance(packet, Signal): return True`"
 )
-FIFO_WITH_BUFFERS = (
-    "the model keeps FIFO order but not causal order, on which every proof for direct = False relies",
-    "remove the buffer and `direct = False`, and let `receive` return None while a packet is early",
+LEMMA_IS_FALSE = f"{NEEDS_CAUSAL_ORDER}, which the model does not keep"
+MAKE_DIRECT = (
+    "only a direct model has proofs of built-in properties without causal order. If it needs no relays or signals, "
+    "remove the buffer and `direct = False`, and let `receive` return None while a packet is early"
 )
 SEARCH_BOUNDS = ((3, 12), (4, 8), (6, 8))
 """The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
@@ -85,14 +88,13 @@ def prove_model(
     problem: Problem, hints: Sequence[UserProperty] = (), *, seeds: int = 3, effort: int = 1,
     seconds: float | None = None, on_text: Callable[[str], None] = lambda text: None, may_lower_sends: bool = False,
 ) -> Outcome:  # fmt: skip
-    """Prove CausalOrder and the problem's properties for any number of processes and messages.
+    """Prove the problem's properties, and CausalOrder if the model claims it, for any number of processes and messages.
 
-    CausalOrder is left out if the model does not claim it and the problem names other properties. The problem's bound
-    applies to the explorations before and after the proof; with `may_lower_sends`, they get fewer sends if relays or
-    crashes make them large. If the bound allows a crash, the proof covers any number of them. `hints` are further
-    candidates for the invariant. `effort` multiplies Z3's resource limits. After `seconds`, or at Ctrl-C, the outcome
-    is open. Raises UsageError for assumptions or properties that no proof covers, and the errors of a model or a
-    property.
+    No other property gets a verdict, except a hint that is violated. The problem's bound applies to the explorations
+    before and after the proof; with `may_lower_sends`, they get fewer sends if relays or crashes make them large. If
+    the bound allows a crash, the proof covers any number of them. `hints` are further candidates for the invariant.
+    `effort` multiplies Z3's resource limits. After `seconds`, or at Ctrl-C, the outcome is open. Raises UsageError for
+    assumptions or properties that no proof covers, and the errors of a model or a property.
     """
     bounds = problem.bounds
     if bounds.duplicates or bounds.losses or bounds.restarts:
@@ -104,8 +106,7 @@ def prove_model(
             raise UsageError(f"{name} cannot be proved: choose among {', '.join(PROVABLE)} with --property")
     if problem.calls.model.semantic and "Minimality" in problem.properties:
         raise UsageError("Minimality cannot be proved under semantic order: name other properties with --property")
-    is_only_fifo = "FifoOrder" in problem.properties and "CausalOrder" not in problem.properties
-    if needs_causal_order(problem):
+    if "CausalOrder" in (*problem.calls.model.claims, *problem.properties):  # it comes first, as others rely on it
         problem = replace(problem, properties=tuple(dict.fromkeys(("CausalOrder", *problem.properties))))
     outcome, started = Outcome(problem, seeds), time.monotonic()
     attempt = _ProofAttempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text)
@@ -121,9 +122,6 @@ def prove_model(
         outcome.outside = None  # one theory may have refused the model, but another was still being tried
     except Unsupported as error:
         outcome.outside = error
-    if is_only_fifo and outcome.violated == ["CausalOrder"] and not problem.calls.model.direct:
-        outcome.violated, outcome.trace, outcome.long_runs, outcome.holds_within_bound = [], None, None, False
-        outcome.outside = Unsupported(*FIFO_WITH_BUFFERS).at(source_location(problem.calls.model.receive))
     if outcome.outside:
         outcome.outside = add_other_obstacles(outcome.outside, problem.calls.loaded.model)
     outcome.seconds = time.monotonic() - started
@@ -143,8 +141,10 @@ def _has_hit_state_limit(bounded: CheckOutcome) -> bool:
     return bounded.result.verdict == Verdict.INCOMPLETE and bounded.result.stop_reason is StopReason.STATE_LIMIT
 
 
-def _explain_missing_goals(name: str, bounds: Bounds) -> str:
+def _explain_missing_goals(name: str, bounds: Bounds, strategy: Strategy[Any]) -> str:
     """Return why a theory has no conditions for a built-in property."""
+    if isinstance(strategy, OrderFreeStrategy):
+        return NEEDS_CAUSAL_ORDER
     if name == "Minimality":
         return "the model does not say what it asserts (state_facts, packet_facts)"
     if name == "FifoOrder":
@@ -172,6 +172,8 @@ class _ProofAttempt:
         self.effort, self.deadline, self.on_text = effort, deadline, on_text
         self.loaded, self.bounds = self.problem.calls.loaded, self.problem.bounds
         self.bookkeeping = Bookkeeping(is_enabled=False)
+        self.is_lemma_refuted: bool | None = None
+        """Whether model checking has found a violation of CausalOrder as a lemma; None until it has been asked."""
 
     def _report_progress(self, text: str) -> None:
         self.on_text(text)
@@ -203,10 +205,11 @@ class _ProofAttempt:
         bounded = self._model_check(self.problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
         if _has_hit_state_limit(bounded):
             first = next((strategy for strategy in lookahead if not isinstance(strategy, Unsupported)), None)
-            if first is None:  # no proof can follow: report why
-                self._try_strategy(next(strategies))
+            if first is None and (obstacle := next(strategies, None)):  # no proof can follow: report why
+                self._try_strategy(obstacle)
                 return
-            has_second_copies = isinstance(first.encoding, SymbolicProtocol) and first.encoding.traffic.second_copies
+            encoding = first and first.encoding
+            has_second_copies = isinstance(encoding, SymbolicProtocol) and encoding.traffic.second_copies
             if may_lower_sends and (has_second_copies or self.bounds.crashes):
                 self._lower_sends()
                 bounded = self._model_check(self.problem, properties, RELAY_STATE_LIMIT)
@@ -218,6 +221,8 @@ class _ProofAttempt:
         if not outcome.holds_within_bound:
             return
         self._try_strategies(strategies)
+        if self.is_lemma_refuted:
+            self._explain_refuted_lemma()
         if outcome.verdict == Verdict.OPEN and not outcome.stopped:
             self._search_counterexample()
         if outcome.proved and not outcome.violated and not outcome.stopped:
@@ -226,7 +231,7 @@ class _ProofAttempt:
     def _all_strategies(self) -> Iterator[Strategy[Any] | Unsupported]:
         """Yield the strategies for the model without its bookkeeping, and then with it: an invariant may need it."""
         bookkeeping = self.bookkeeping
-        for strategy in choose_strategies(_without_faults(self.problem), self.hints, self._report_progress):
+        for strategy in self._choose_strategies():
             if isinstance(strategy, Unsupported) or not self._reads_untracked(strategy):
                 yield strategy
             else:
@@ -234,7 +239,28 @@ class _ProofAttempt:
                 return
         if bookkeeping.untracked:
             bookkeeping.is_enabled = False
-            yield from choose_strategies(_without_faults(self.problem), self.hints, self._report_progress)
+            yield from self._choose_strategies()
+
+    def _choose_strategies(self) -> Iterator[Strategy[Any] | Unsupported]:
+        return choose_strategies(_without_faults(self.problem), self.hints, self._report_progress, self._may_use_lemma)
+
+    def _may_use_lemma(self) -> bool:
+        """Return whether CausalOrder is worth trying as a lemma: a short search finds no violation of it."""
+        if self.is_lemma_refuted is None:
+            result = self._model_check(_without_faults(self.problem), ["CausalOrder"], INITIAL_STATE_LIMIT).result
+            if result.stop_reason is INTERRUPTED.reason:
+                raise KeyboardInterrupt
+            self.is_lemma_refuted = result.verdict == Verdict.VIOLATED
+        return not self.is_lemma_refuted
+
+    def _explain_refuted_lemma(self) -> None:
+        """Give the reason for each property that has no proof without causal order."""
+        outcome = self.outcome
+        for name in outcome.names:
+            if name not in outcome.proved and outcome.reasons.get(name, NEEDS_CAUSAL_ORDER) == NEEDS_CAUSAL_ORDER:
+                outcome.reasons[name] = LEMMA_IS_FALSE
+                if name in PROVABLE and name != "Minimality" and not self.loaded.model.direct:
+                    outcome.rewrite = MAKE_DIRECT
 
     def _reads_untracked(self, strategy: Strategy[Any]) -> bool:
         """Return whether a property or a hint reads a field that was taken for bookkeeping; it is tracked from now."""
@@ -268,7 +294,8 @@ class _ProofAttempt:
     def _try_strategies(self, strategies: Iterator[Strategy[Any] | Unsupported]) -> None:
         """Try one strategy after the other until the verdict is certain, and keep the outcome that says the most."""
         outcome, initial = self.outcome, copy(self.outcome)
-        self._try_strategy(next(strategies))
+        if first := next(strategies, None):
+            self._try_strategy(first)
         while outcome.verdict not in (Verdict.PROVED, Verdict.VIOLATED) and not outcome.stopped:
             if not (strategy := next(strategies, None)):
                 break
@@ -293,8 +320,10 @@ class _ProofAttempt:
                 raise strategy
             if self._check_samples(samples := strategy.sample_runs()):
                 proved, conjuncts = self._prove_by_induction(strategy, samples)
-                if proved and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
-                    self.outcome.proved, self.outcome.invariant = proved, conjuncts
+                asked = [name for name in proved if name in self.outcome.names]
+                if asked and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
+                    self.outcome.proved, self.outcome.invariant = asked, conjuncts
+                    self.outcome.has_causal_order_lemma = asked != proved
                     self._withdraw_if_stuck()
                     self._withdraw_if_vacuous()
                     self._withdraw_if_about_signals(strategy)
@@ -351,7 +380,7 @@ class _ProofAttempt:
         return True
 
     def _prove_by_induction(self, strategy: Strategy[Any], samples: Samples) -> tuple[list[str], list[Conjunct]]:
-        """Search for the invariant; return the properties that Z3 proves, and their joint invariant."""
+        """Search for the invariant; return the properties and the lemma that Z3 proves, and their joint invariant."""
         outcome, model = self.outcome, self.loaded.model
         user_written = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
         required = {p.name: [strategy.translate_property(p)] for p in user_written}
@@ -363,11 +392,12 @@ class _ProofAttempt:
         outcome.lost, outcome.guessed = search.dropped, search.candidates()
         proved, conjuncts, proved_conditions = [], list[Conjunct](), outcome.uses
         queries: dict[Condition, Query] = {}
+        lemma = ["CausalOrder"] if strategy.assumes_causal_order else []
         with defer_signals():
-            for name in outcome.names:
+            for name in dict.fromkeys((*lemma, *outcome.names)):
                 goals = search.conditions.goals_of(name, self.bounds)
                 if goals is None and name not in required:
-                    outcome.reasons[name] = _explain_missing_goals(name, self.bounds)
+                    outcome.reasons[name] = _explain_missing_goals(name, self.bounds, strategy)
                     continue
                 proof = search.find_invariant(goals or (), required.get(name, ()))
                 if failed := proof.failed or search.recheck(proof, goals or (), outcome.seeds):
@@ -421,16 +451,20 @@ class _ProofAttempt:
         return result.verdict == Verdict.HOLDS
 
     def _holds_in_long_runs(self, proved: Sequence[str]) -> bool:
-        """Test the properties that Z3 proved on the Python model, far beyond the bound."""
-        self._run_long([item for item in self.problem.properties if property_name(item) in proved], proved)
-        return not self.outcome.violated
+        """Test the properties and the lemma that Z3 proved on the Python model, far beyond the bound."""
+        items = {property_name(item): item for item in self.problem.properties}
+        self._run_long([items.get(name, name) for name in proved], proved)
+        return not self.outcome.violated and not self.outcome.stopped
 
     def _run_long(self, properties: Sequence[str | UserProperty], proved: Sequence[str]) -> None:
         """Check these properties in long runs, and record the runs and their violations. Z3 has `proved` some."""
         outcome, calls = self.outcome, self.problem.calls
         unproved = [name for name in outcome.names if name not in proved]
         outcome.long_runs = runs = run_long(calls, properties, self.effort, self._report_progress, unproved)
-        if runs.violations:
+        if runs.violations.keys() - outcome.names:
+            outcome.stopped = f"the lemma CausalOrder, which Z3 proved, is false in a long run; {INTERNAL_ERROR}"
+            outcome.long_runs = None
+        elif runs.violations:
             outcome.violated = list(runs.violations)
             outcome.falsely_proved = [name for name in proved if name in runs.violations]
             outcome.violation_code = worst_exit_code(violation.exit_code for violation in runs.violations.values())

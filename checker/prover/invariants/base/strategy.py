@@ -29,6 +29,9 @@ class Strategy(ABC, Generic[Encoding]):
     `encoding` is the model as formulas. `notes` explain terms to the user; `lemmas` are arguments that Z3 never checks.
     """
 
+    assumes_causal_order = True
+    """Whether its theory assumes that all earlier deliveries were in causal order. That must then be proved first."""
+
     def __init__(self, problem: Problem, encoding: Encoding, on_progress: Callable[[str], None]) -> None:
         self.problem, self.on_progress = problem, on_progress
         self.loaded, self.bounds = problem.calls.loaded, problem.bounds

@@ -37,14 +37,6 @@ OUTSTANDING_NOTE = (
 )
 
 
-def needs_causal_order(problem: Problem) -> bool:
-    """Return whether to prove CausalOrder too: not if a direct model does not claim it and others are requested."""
-    model = problem.calls.model
-    named = {*model.claims, *problem.properties}
-    names_no_order = problem.properties == model.claims and "FifoOrder" not in named
-    return not model.direct or names_no_order or bool(named & {"CausalOrder", "Minimality"})
-
-
 class _PreparedPlan(NamedTuple):
     plan: Plan
     interpretations: dict[str, list[Interpretation]]

@@ -1,0 +1,114 @@
+"""Verification conditions for properties of one state or one copy that hold in whatever order packets arrive.
+
+The other theories of a model that is not direct assume causal order. This one assumes nothing of the network but that a
+received copy was transmitted, so it also covers a model that does not keep causal order. It knows no causal pasts, and
+proves no built-in property. ME takes the step; a copy is a message to one destination.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from precede.checker.core.bounds import Bounds
+from ...smt import terms as smt
+from ...smt.evaluation import holds_in_all
+from ...smt.terms import Symbol, Term
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...symexec.loop_variables import has_message
+from ...symexec.protocol import Handler, SymbolicProtocol
+from ...symexec.shapes import walk_shapes
+from . import axioms
+from .candidates import Conjunct
+from .conditions import Condition, Theory
+from .sampling import Samples
+from .templates import find_slots
+
+CONSTANT_SYMBOLS = frozenset({smt.RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data, DEST})
+"""The functions that no step changes."""
+
+
+def is_order_free(protocol: SymbolicProtocol) -> bool:
+    """Return whether the translation is exact for any order of packets.
+
+    That of buffers, loops and batches relies on facts that only the theory of networks proves.
+    """
+    stores_messages = any(map(has_message, walk_shapes(protocol.state)))
+    has_queues = any(handler.choices for handler in protocol.handlers)
+    has_loops = protocol.loops or any(move.next_loop for handler in protocol.handlers for move in handler.moves)
+    return not (stores_messages or has_queues or has_loops or protocol.traffic.batches)
+
+
+def find_order_free_candidates(protocol: SymbolicProtocol, samples: Samples) -> Iterator[Conjunct]:
+    """Yield the candidates that hold in the samples: a number is not negative, or a collection has every process."""
+    for holder, shape in ((STATE, protocol.state), (CONTROL, protocol.control)):
+        for slot in find_slots(shape, holder, holder):
+            if slot.symbol.sort == smt.INT:
+                fact, text = smt.le(smt.ZERO, slot.value), f"{slot.text} >= 0"
+            elif slot.symbol.sort == smt.BOOL and set(slot.symbol.takes) == {smt.PROCESS}:
+                fact, text = slot.value, slot.text
+            else:
+                continue
+            formula = smt.forall(slot.symbol.axes, smt.implies(slot.present, fact))
+            if holds_in_all(formula, samples.interpretations[holder]):
+                yield Conjunct(holder, formula, text)
+
+
+class OrderFreeConditions(Theory):
+    """Generates the conditions of the user's properties `names`, for a protocol that `is_order_free`."""
+
+    def __init__(self, protocol: SymbolicProtocol, bounds: Bounds, names: Sequence[str]) -> None:
+        super().__init__(bounds.dests)
+        self.protocol = protocol
+        side_conditions = [
+            Condition(handler.name, location, self._call_hypotheses(handler), formula, text)
+            for handler in protocol.handlers
+            for formula, text, location in dict.fromkeys(handler.obligations)
+        ]
+        self.goals = dict.fromkeys(names, side_conditions)
+        self.vacuity_checks = [
+            [self._build_condition(handler, [move.guard], smt.FALSE, "no step happens") for move in handler.moves]
+            for handler in (protocol.handler("send"), protocol.handler("receive"))
+        ]
+
+    def goals_of(self, name: str, bounds: Bounds) -> list[Condition] | None:
+        """Return the side conditions of the translation for a property of the user; None for a built-in one."""
+        return self.goals.get(name)
+
+    def _call_hypotheses(self, handler: Handler) -> tuple[Term, ...]:
+        """Return what holds whenever the method is called. Without relays, side conditions keep copies on course."""
+        if handler.name == "send":
+            return smt.le(smt.ONE, NUMBER), smt.exists([axioms.d], DEST(ME, NUMBER, axioms.d))
+        return (DEST(SENDER, NUMBER, ME),) if handler.name == "receive" and not self.protocol.relays else ()
+
+    def _build_condition(self, handler: Handler, assumed: Sequence[Term], goal: Term, text: str) -> Condition:
+        return Condition(handler.name, handler.location, (*self._call_hypotheses(handler), *assumed), goal, text)
+
+    def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
+        """Yield the induction steps. A conjunct about the causal past gets one that cannot be proved."""
+        formula, text = conjunct.formula, conjunct.text
+        if not all(_is_tracked(symbol, conjunct.holder) for symbol in formula.symbols):
+            yield self._build_condition(self.protocol.handler("start"), (), smt.FALSE, f"{text}, which reads the past")
+            return
+        for handler in self.protocol.handlers:
+            for move in handler.moves:
+                if conjunct.holder == STATE:
+                    goal = smt.expand(formula, {cell.symbol: cell.value for cell in move.cells})
+                    yield self._build_condition(handler, [move.guard], goal, text)
+                    continue
+                for copy in (one for one in move.transmissions if one.kind is None):
+                    of_copy = smt.substitute(formula, {SENDER: copy.origin, NUMBER: copy.number, TO: copy.to})
+                    goal = smt.expand(of_copy, {cell.symbol: cell.value for cell in copy.cells})
+                    yield self._build_condition(handler, [move.guard, copy.branch.test], goal, text)
+
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
+        """Return the hypotheses of the step with the axioms about processes, the goal, and the conjuncts."""
+        assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
+        general = [axiom for axiom in self._axioms("start", self.load) if axiom.symbols <= CONSTANT_SYMBOLS]
+        hypotheses = [self.specialise(one) for one in (*general, *condition.assumed)]
+        invariant = [self.specialise(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
+        return hypotheses, self.specialise(condition.goal), invariant
+
+
+def _is_tracked(symbol: Symbol, holder: str) -> bool:
+    """Return whether a function is constant, or a variable of the state or the copy (`holder`)."""
+    return symbol in CONSTANT_SYMBOLS or (holder in (STATE, CONTROL) and symbol.role == holder)

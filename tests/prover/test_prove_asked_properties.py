@@ -1,0 +1,160 @@
+"""`prove` answers for the properties that were claimed or asked for. CausalOrder as a lemma gets no verdict."""
+
+from pathlib import Path
+
+import pytest
+
+from precede import prove
+from precede.checker.prover.invariants import theorem
+from precede.models import Model, Packet, Step
+
+SEQUENCER = Path(__file__).parents[1] / "cases" / "prove" / "total_order.py"
+FAR = 1_000_000
+"""No run that tests a proof has this many messages, so only the induction can notice what happens then."""
+
+
+class Counting(Model):
+    """Delivers at once, and counts. It keeps no order."""
+
+    claims = ("Delivery",)
+    load = "broadcast"
+
+    def start(self, me, processes):
+        return 0
+
+    def send(self, count, message):
+        return Step(count, [Packet(message.sender, d, message, count) for d in message.dests])
+
+    def receive(self, count, packet):
+        return Step(count + 1, delivered=[packet.message])
+
+
+class IndirectCounting(Counting):
+    direct = False
+
+
+class Clocks(Model):
+    """Keeps causal order without claiming it."""
+
+    claims = ("Delivery",)
+    load = "broadcast"
+
+    def start(self, me, processes):
+        return {k: 0 for k in range(1, processes + 1)}
+
+    def send(self, seen, message):
+        before = dict(seen)
+        seen[message.sender] += 1
+        return Step(seen, [Packet(message.sender, d, message, before) for d in message.dests])
+
+    def receive(self, seen, packet):
+        if all(packet.control[k] <= seen[k] for k in seen):
+            seen[packet.sender] += 1
+            return Step(seen, delivered=[packet.message])
+
+
+class IndirectClocks(Clocks):
+    direct = False
+
+
+class LateDisorder(IndirectClocks):
+    """Keeps causal order, and so FIFO order, only in the runs that are tested."""
+
+    def receive(self, seen, packet):
+        if packet.control[packet.sender] > FAR or all(packet.control[k] <= seen[k] for k in seen):
+            seen[packet.sender] += 1
+            return Step(seen, delivered=[packet.message])
+
+
+def is_natural(state):
+    return state >= 0
+
+
+def carries_natural(packet):
+    return packet.control >= 0
+
+
+def is_small(state):
+    return state < FAR
+
+
+def carries_small(packet):
+    return packet.control < FAR
+
+
+def is_below_two(state):
+    return state < 2
+
+
+def has_short_past(past):
+    return all(sent.message.number < FAR for sent in past.sent)
+
+
+def prove_verdicts(model, *properties):
+    """Return the exit code and the verdicts."""
+    document = prove(model, property=properties, sends=3, seeds=1).json
+    return document["exit_code"], {name: found["verdict"] for name, found in document["properties"].items()}
+
+
+@pytest.mark.slow
+def test_a_property_of_a_sequencer_is_proved_without_causal_order():
+    name = f"{SEQUENCER}:counts_are_natural"
+    assert prove_verdicts(f"{SEQUENCER}:M", name) == (0, {name: "proved"})
+
+
+def test_a_claim_that_needs_a_false_lemma_is_open():
+    found = prove(IndirectCounting, effort=1)
+    assert (found.exit_code, found.result.trace, list(found.json["properties"])) == (3, None, ["Delivery"])
+    assert found.json["properties"]["Delivery"]["reason"] == theorem.LEMMA_IS_FALSE
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Counting, Clocks, IndirectClocks])
+def test_a_model_that_claims_only_delivery_gets_only_that_verdict(model):
+    assert prove_verdicts(model) == (0, {"Delivery": "proved"})
+
+
+@pytest.mark.slow
+def test_the_report_names_a_lemma_that_was_proved():
+    report = str(prove(IndirectClocks, property="FifoOrder", seeds=1))
+    assert "FifoOrder   proved" in report and "CausalOrder, which the proof uses as a lemma" in report
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["FifoOrder", "Integrity", "Delivery"])
+def test_nothing_is_proved_from_a_lemma_that_is_not(name):
+    assert prove_verdicts(LateDisorder, name) == (3, {name: "open"})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Counting, IndirectCounting])
+@pytest.mark.parametrize(
+    ("function", "exit_code", "verdict"),
+    [
+        (is_natural, 0, "proved"),
+        (carries_natural, 0, "proved"),
+        (is_small, 3, "open"),
+        (carries_small, 3, "open"),
+        (has_short_past, 3, "open"),
+        (is_below_two, 12, "violated"),
+    ],
+)
+def test_a_property_of_a_model_without_order_gets_its_own_verdict(model, function, exit_code, verdict):
+    assert prove_verdicts(model, function) == (exit_code, {function.__name__: verdict})
+
+
+@pytest.mark.slow
+def test_a_built_in_property_is_not_proved_along_with_one_that_needs_no_order():
+    assert prove_verdicts(IndirectCounting, "Integrity", is_natural) == (
+        3,
+        {"Integrity": "open", "is_natural": "proved"},
+    )
+
+
+@pytest.mark.slow
+def test_causal_order_is_answered_if_it_is_claimed_or_named():
+    class Claiming(Counting):
+        claims = ("CausalOrder",)
+
+    for found in (prove_verdicts(Claiming, is_natural), prove_verdicts(Counting, "CausalOrder", is_natural)):
+        assert found == (12, {"CausalOrder": "violated", "is_natural": "open"})
