@@ -314,7 +314,9 @@ class CheckOptions(LimitOptions, ProblemOptions):
 
         if self.replica is not None:
             return None
-        return build_program(self.program, self.merge_states, self.timers, self.answer_limit, self.atomic, self.black_box)
+        return build_program(
+            self.program, self.merge_states, self.timers, self.answer_limit, self.atomic, self.black_box
+        )
 
     def select_replica(self) -> ReplicaOptions | None:
         """Return the options for a replica, or None for another subject. A program says what it is when it starts.

@@ -38,8 +38,8 @@ class Program(ExternalProgram):
 
     `merge_states`: count states as one when the program reports the same `state` in them. `timers`: how often a timer
     may fire until its process sends or delivers a new message, and how often its clock may jump. `answer_limit`:
-    seconds to wait for one reply. `atomic`: the deliveries of one reply are a set. `black_box`: never read its variables
-    (`state_reading`). The steps raise ProgramError. Use it in a `with` block to terminate its processes.
+    seconds to wait for one reply. `atomic`: the deliveries of one reply are a set. `black_box`: never read its
+    variables (`state_reading`). The steps raise ProgramError. Use it in a `with` block to terminate its processes.
     """
 
     direct = False

@@ -90,6 +90,12 @@ def has_short_past(past):
     return all(sent.message.number < FAR for sent in past.sent)
 
 
+@pytest.fixture(autouse=True)
+def skip_search_for_counterexamples(monkeypatch):
+    """An open property is otherwise tested in long runs, which try to get `FAR`."""
+    monkeypatch.setattr(theorem._ProofAttempt, "_search_counterexample", lambda attempt: None)
+
+
 def prove_verdicts(model, *properties):
     """Return the exit code and the verdicts."""
     document = prove(model, property=properties, sends=3, seeds=1).json
@@ -103,7 +109,7 @@ def test_a_property_of_a_sequencer_is_proved_without_causal_order():
 
 
 def test_a_claim_that_needs_a_false_lemma_is_open():
-    found = prove(IndirectCounting, effort=1)
+    found = prove(IndirectCounting)
     assert (found.exit_code, found.result.trace, list(found.json["properties"])) == (3, None, ["Delivery"])
     assert found.json["properties"]["Delivery"]["reason"] == theorem.LEMMA_IS_FALSE
 

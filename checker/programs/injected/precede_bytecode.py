@@ -113,7 +113,7 @@ def _list_constants(constants: tuple) -> list:
     """Return the strings, numbers and tuples among some constants, and those inside their code and frozen sets."""
     found = []
     for each in constants:
-        if isinstance(each, (CodeType, frozenset)):  # noqa: UP038 (older Pythons)
+        if isinstance(each, (CodeType, frozenset)):
             found += _list_constants(each.co_consts if isinstance(each, CodeType) else tuple(each))
         elif type(each) in (str, bytes, int, float, tuple):
             found.append(each)
