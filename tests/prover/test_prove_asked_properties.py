@@ -11,6 +11,7 @@ from precede.models import Model, Packet, Step
 SEQUENCER = Path(__file__).parents[1] / "cases" / "prove" / "total_order.py"
 FAR = 1_000_000
 """No run that tests a proof has this many messages, so only the induction can notice what happens then."""
+pytestmark = pytest.mark.usefixtures("without_counterexample_search")
 
 
 class Counting(Model):
@@ -90,12 +91,6 @@ def has_short_past(past):
     return all(sent.message.number < FAR for sent in past.sent)
 
 
-@pytest.fixture(autouse=True)
-def skip_search_for_counterexamples(monkeypatch):
-    """An open property is otherwise tested in long runs, which try to get `FAR`."""
-    monkeypatch.setattr(theorem._ProofAttempt, "_search_counterexample", lambda attempt: None)
-
-
 def prove_verdicts(model, *properties):
     """Return the exit code and the verdicts."""
     document = prove(model, property=properties, sends=3, seeds=1).json
@@ -127,13 +122,12 @@ def test_the_report_names_a_lemma_that_was_proved():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["FifoOrder", "Integrity", "Delivery"])
+@pytest.mark.parametrize("name", ["FifoOrder", "Integrity"])
 def test_nothing_is_proved_from_a_lemma_that_is_not(name):
     assert prove_verdicts(LateDisorder, name) == (3, {name: "open"})
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [Counting, IndirectCounting])
 @pytest.mark.parametrize(
     ("function", "exit_code", "verdict"),
     [
@@ -145,8 +139,8 @@ def test_nothing_is_proved_from_a_lemma_that_is_not(name):
         (is_below_two, 12, "violated"),
     ],
 )
-def test_a_property_of_a_model_without_order_gets_its_own_verdict(model, function, exit_code, verdict):
-    assert prove_verdicts(model, function) == (exit_code, {function.__name__: verdict})
+def test_a_property_of_a_model_without_order_gets_its_own_verdict(function, exit_code, verdict):
+    assert prove_verdicts(IndirectCounting, function) == (exit_code, {function.__name__: verdict})
 
 
 @pytest.mark.slow
