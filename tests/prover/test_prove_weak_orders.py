@@ -85,7 +85,7 @@ def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch
     found = theorem.prove_model(problem, seeds=1)
     assert found.verdict == "violated" and found.trace
     monkeypatch.setattr(houdini, "RESOURCE_LIMITS", houdini.RESOURCE_LIMITS[:2])
-    (strategy,) = choose_strategies(found.question, (), lambda text: None)
+    strategy = next(choose_strategies(found.question, (), lambda text: None))
     proved, _ = theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._prove_by_induction(
         strategy, strategy.sample_runs()
     )

@@ -22,7 +22,7 @@ IN_ORDER, NOT_DIRECT, NEVER_WAITS = (f"{FILE}:{name}" for name in ("InOrder", "N
 
 def sample(model, **options):
     """Take the random runs of the last strategy for a model."""
-    *_, strategy = choose_strategies(build_problem(model, **options), (), lambda text: None)
+    *_, strategy = choose_strategies(build_problem(model, **options), (), lambda text: None, lambda: False)
     return strategy.sample_runs()
 
 

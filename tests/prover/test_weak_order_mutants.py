@@ -35,7 +35,7 @@ CHECKED_PROPERTIES = {
 def proof_of(name):
     """Prove the unchanged model. Return the plan of the proof (what messages wait for) and its invariant."""
     found = Outcome(build_problem(name, sends=2, properties=CHECKED_PROPERTIES[name]), 1)
-    (strategy,) = choose_strategies(found.question, (), lambda text: None)
+    strategy = next(choose_strategies(found.question, (), lambda text: None))
     theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._try_strategy(strategy)
     assert found.verdict == "proved"
     return strategy.weak_search.plan, found.invariant
