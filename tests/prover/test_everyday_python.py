@@ -177,7 +177,7 @@ def test_a_handler_does_not_get_the_stop_iteration_of_a_generator():
 
 
 REFUSED = {
-    "log.debug('%s', Noisy())": "changed in place in the message of a logging call",
+    "log.debug('%s', Noisy())": "changed in place in __repr__ or __str__ of Noisy",
     "return '%d %d' % (i,)": "template of %",
     "return '%s' % V[:i]": "template of %",
     "log.warning('x', stacklevel='a')": "is used as a number",

@@ -59,6 +59,8 @@ class Arrays(UntrackedValues):
             _require_no_boolean(args[0], "the argument of abs")
         for number in (*args, *keywords.values()) if function is range or function is enumerate else ():
             _require_no_boolean(number, f"an argument of {function.__name__}")
+        if function is sorted:
+            _require_no_numpy_flag(keywords.get("reverse"))
         name = getattr(function, "__name__", "") if callable(function) else ""
         if name not in vars(np) or vars(np)[name] is not function:
             return super().call(function, args, keywords)
@@ -400,6 +402,12 @@ def _require_no_boolean(value: Value, use: str) -> None:
     value = value.value if isinstance(value, sym.Maybe) else value
     if uses_arrays() and isinstance(value, Term) and value.sort == smt.BOOL:
         raise Unsupported(f"a Boolean, which may be NumPy's, is {use}", "put int(...) around it")
+
+
+def _require_no_numpy_flag(flag: Value) -> None:
+    """Refuse a computed Boolean for an option that Python reads as an integer."""
+    if flag not in (smt.TRUE, smt.FALSE):
+        _require_no_boolean(flag, "the option reverse")
 
 
 def to_index(value: Value, use: str) -> Term:

@@ -23,11 +23,13 @@ from typing import ParamSpec, TypeVar
 
 from ..smt import terms as smt
 from ..smt.terms import Term
+from . import magnitudes
 from . import values as sym
-from .classes import FORMATTERS, field_names, user_method
-from .formatting import require_printable
+from .classes import field_names, has_own_formatting
+from .formatting import is_plainly_formatted
 from .heap import Sharing
 from .heap_queues import HeapQueues
+from .implicit_calls import too_large_error
 from .preconditions import components, is_number, require_data, require_hashable
 from .shapes import Fields, Fixed, Shape
 from .values import FieldIsUsed, SymCollection, SymTuple, Untracked, Value
@@ -50,6 +52,7 @@ class Bookkeeping:
     _breaks: set[tuple[str, str]] = field(default_factory=set)
     _aliased: set[str] = field(default_factory=set)
     _stores_unprintable: bool = False
+    _multiplied: set[str] = field(default_factory=set)
 
     def note(self, value: Untracked, *, needs: str = "", breaks: str = "") -> None:
         """Record that some code relies on a guarantee about the contents, or breaks it. A field may not have both."""
@@ -66,11 +69,27 @@ class Bookkeeping:
         if self._stores_unprintable or not value.fields:
             self.note(value, breaks=_PRINTABLE)
 
-    def note_unprintable(self) -> None:
-        """Record that some object gets a part whose formatting may fail. Any field with an alias may hold it."""
+    def _note_unprintable(self) -> None:
         self._stores_unprintable = True
         if untracked := self._aliased - self.used:
             self.note(Untracked(object, frozenset(untracked)), breaks=_PRINTABLE)
+
+    def note_written(self, value: Value) -> None:
+        """Record that some object gets this part. Any field with an alias may hold it."""
+        if not all(map(_is_printable, components(value))):
+            self._note_unprintable()
+        if self._aliased - self.used:
+            magnitudes.recorded.note_stored(magnitudes.UNTRACKED, *components(value))
+
+    def note_product(self, number: Untracked) -> None:
+        """Record that a number is a product, or a sum of untracked ones. Only tracking shows how fast it grows."""
+        self._multiplied |= number.fields
+        magnitudes.recorded.note_stored(magnitudes.UNTRACKED, smt.constant(magnitudes.UNBOUNDED))
+
+    def require_small_numbers(self) -> None:
+        """Raise Unsupported if the translation has used a number that may be too large; FieldIsUsed if that is open."""
+        if use := magnitudes.recorded.find_excess():
+            raise FieldIsUsed(self._multiplied - self.used or use.fields) if use.fields else too_large_error(use)
 
 
 _ONLY_NUMBERS, _PRINTABLE = "all values are numbers", "formatting runs no code of the model"
@@ -98,7 +117,9 @@ def tracking_used_fields(translate: Callable[Parameters, Result]) -> Callable[Pa
     def repeated(*args: Parameters.args, **keywords: Parameters.kwargs) -> Result:
         while True:
             try:
-                return translate(*args, **keywords)
+                translated = translate(*args, **keywords)
+                _active().require_small_numbers()
+                return translated
             except FieldIsUsed as error:
                 assert not error.fields <= _active().used
                 _active().used |= error.fields
@@ -120,6 +141,7 @@ def untrack_initial(state: Value, path: str) -> Value:
         if at == path or at in known.used or at in shared or (kind := _initial_kind(value)) is None:
             return value
         known.untracked.add(at)
+        magnitudes.recorded.note_stored(magnitudes.UNTRACKED, value)
         return Untracked(kind, frozenset({at}))
 
     return visit(state, path)
@@ -171,6 +193,7 @@ def _require_fit(old: Untracked, new: Value) -> None:
 
 def _note_stored(target: Untracked, item: Value) -> None:
     """Record that an untracked value now holds this item, which must be plain data or a formatted string."""
+    magnitudes.recorded.note_stored(magnitudes.UNTRACKED, *components(item))
     for part in components(item):
         if not isinstance(part, sym.FormattedString | SymTuple | SymCollection | sym.Maybe) and not is_number(part):
             require_data(part, "stored")
@@ -181,17 +204,29 @@ def _note_stored(target: Untracked, item: Value) -> None:
 
 
 def _is_printable(part: Value) -> bool:
-    """Return whether formatting this part of a value, apart from the parts inside it, can never fail."""
+    """Return whether formatting this part of a value, apart from the parts inside it, runs no code of the model."""
     if isinstance(part, str | sym.SymString):
-        try:
-            require_printable(part)
-        except sym.Unsupported:
-            return False
-    return not any(user_method(getattr(part, "kind", None), name) for name in FORMATTERS)
+        members = [word.member for word in sym.possible_words(part) if isinstance(word, sym.EnumWord)]
+        return all(type(one.value) in (int, str) and not has_own_formatting(type(one)) for one in members)
+    if isinstance(part, SymTuple):
+        return not has_own_formatting(part.kind)
+    return not isinstance(part, SymCollection) or is_plainly_formatted(part)
 
 
 def _number_from(*sources: Value) -> Untracked:
+    magnitudes.recorded.note_stored(magnitudes.UNTRACKED, *sources)
     return Untracked(int, frozenset().union(*(x.fields for x in sources if isinstance(x, Untracked))))
+
+
+def _combine_numbers(op: type[ast.operator], a: Value, b: Value) -> Untracked:
+    """Return the sum, the difference or the product of two numbers, of which one at least is untracked."""
+    result, terms = _number_from(a, b), [x for x in (a, b) if isinstance(x, Term)]
+    if terms and op is not ast.Mult:
+        longer = smt.arithmetic("+", magnitudes.stored_at(magnitudes.UNTRACKED), sym.to_int(*terms))
+        magnitudes.recorded.note_stored(magnitudes.UNTRACKED, longer)
+    else:
+        _active().note_product(result)
+    return result
 
 
 class UntrackedValues(HeapQueues):
@@ -200,8 +235,8 @@ class UntrackedValues(HeapQueues):
     def _write(self, target: Value, part: int, value: Value, how: str) -> None:
         old = target.items[part] if isinstance(target, SymTuple) and field_names(target.kind) else None
         if not isinstance(old, Untracked):
-            if _active().is_enabled and not all(map(_is_printable, components(value))):
-                _active().note_unprintable()
+            if _active().is_enabled:
+                _active().note_written(value)
             return super()._write(target, part, value, how)
         # Under another name of the object, the field may be tracked.
         if not target.origins or any(x.site.is_shared or x.indexes is None for x in target.origins):
@@ -212,7 +247,7 @@ class UntrackedValues(HeapQueues):
         """Evaluate `a op b`."""
         if isinstance(a, Untracked) or isinstance(b, Untracked):
             if is_number(a) and is_number(b) and op in (ast.Add, ast.Sub, ast.Mult):
-                return _number_from(a, b)
+                return _combine_numbers(op, a, b)
             is_longer = isinstance(a, Untracked) and a.kind in (tuple, list) and op is ast.Add and sym.is_a(b, a.kind)
             is_union = isinstance(a, Untracked) and a.kind in sym.SETS and op is ast.BitOr and sym.is_a(b, *sym.SETS)
             if is_longer or is_union:
@@ -242,6 +277,8 @@ class UntrackedValues(HeapQueues):
             return super().set_item(owner, key, value)
         _require_key(key)
         _note_stored(owner, sym.tuple_of(key, value))
+        if owner.kind is Counter and not is_number(value):  # formatting a Counter compares its values
+            _active().note(owner, breaks=_PRINTABLE)
         return _active().note(owner, breaks="" if is_number(value) else _ONLY_NUMBERS)
 
     def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -267,13 +304,10 @@ class UntrackedValues(HeapQueues):
     def format_values(self, values: list[Value]) -> sym.FormattedString:
         """Return a string that shows the values."""
         for value in values:
-            if isinstance(value, Untracked) and value.kind is not int:
-                _active().note(value, needs=_PRINTABLE)
+            if isinstance(value, Untracked):
+                self.require_within(value, magnitudes.TEXT)
+                _active().note(value, needs="" if value.kind is int else _PRINTABLE)
         return super().format_values([x for x in values if not isinstance(x, Untracked)])
-
-    def format_field(self, value: Value, specification: str) -> Value:
-        """Evaluate `format(value, specification)`."""
-        return super().format_field(smt.ZERO if is_number(value) else value, specification)
 
 
 def _require_key(key: Value) -> None:

@@ -10,8 +10,10 @@ from __future__ import annotations
 
 import ast
 import collections
+import copyreg
 import dataclasses
 import inspect
+import reprlib
 import sys
 from abc import ABC, ABCMeta
 from enum import Enum, EnumType, IntEnum, StrEnum
@@ -24,6 +26,7 @@ from .declared_fields import (
     ATTRS_METADATA,
     declared_fields,
     declares_fields,
+    has_generated_order,
     is_attrs_class,
     is_frozen,
     is_written_by_attrs,
@@ -34,7 +37,7 @@ from .values import KeyedRecord, Unsupported
 CACHED_FUNCTION = type(cache(len))
 """The type of a function under `functools.cache` or `lru_cache`."""
 FORMATTERS = ("__repr__", "__str__")
-"""The special methods that any record or Enum may define. They are executed when a value is formatted."""
+"""The special methods that any record or Enum may define. Both are executed when a value is formatted."""
 COMPARISONS: dict[Any, str] = {
     ast.Lt: "__lt__",
     ast.LtE: "__le__",
@@ -83,7 +86,8 @@ def is_generated(kind: type, name: str) -> bool:
     member = vars(owner)[name]
     function = member.__func__ if type(member) in (staticmethod, classmethod) else member
     if is_written_by_attrs(function):
-        return is_attrs_class(owner)
+        is_in_place = function.__qualname__.endswith(f"{owner.__name__}.{name}")  # and not copied from elsewhere
+        return is_attrs_class(owner) and (is_in_place or name not in (*FORMATTERS, "__hash__", *_OF_OBJECTS))
     is_of_protocol = function is object.__init__ or getattr(function, "__module__", None) == "typing"
     if is_of_protocol and name in ("__init__", "__subclasshook__") and hasattr(owner, "_is_protocol"):
         return True
@@ -91,13 +95,38 @@ def is_generated(kind: type, name: str) -> bool:
     # has that class in its qualified name.
     if not isinstance(function, FunctionType) or function.__qualname__.split(".")[-2:-1] not in ([], [owner.__name__]):
         return False
-    code = (inspect.unwrap(function) if name == "__repr__" else function).__code__
+    if name == "__repr__" and any(function.__globals__ is vars(module) for module in (dataclasses, reprlib)):
+        function = getattr(function, "__wrapped__", function)  # the guard against recursion
+    code = function.__code__
     if name == "__new__":  # `namedtuple` compiles it from a string
         return function.__globals__.get("_tuple_new") is tuple.__new__ and code.co_filename == "<string>"
     # Other methods are defined in one of these two modules, or compiled by `dataclass` in `__create_fn__`.
     if any(function.__globals__ is vars(module) for module in (collections, dataclasses)):
         return code.co_name.endswith(name) or code.co_name.endswith(name.strip("_"))
     return code.co_qualname == f"__create_fn__.<locals>.{name}"
+
+
+def find_formatters(kind: type) -> list[Any]:
+    """Return those of the class's `__repr__` and `__str__` that neither Python nor a library has provided."""
+    members = {name: inspect.getattr_static(kind, name) for name in FORMATTERS}
+    return [member for name, member in members.items() if not _is_standard_formatter(kind, name, member)]
+
+
+def _is_standard_formatter(kind: type, name: str, member: Any) -> bool:
+    bases = (base for base in kind.__mro__ if base.__module__ in ("builtins", "enum", "types"))
+    is_inherited = any(member is vars(base).get(x, kind) for base in bases for x in (name, "__repr__"))
+    return is_inherited or is_generated(kind, name)
+
+
+def find_field_formatters(kind: Any) -> dict[str, Any]:
+    """Return the functions that an attrs class has been given as `field(repr=...)`, by the names of their fields."""
+    fields = (one for base in reversed(kind.__mro__) for one in vars(base).get("__attrs_attrs__", ()))
+    return {one.name: one.repr for one in fields if callable(one.repr)}
+
+
+def has_own_formatting(kind: Any) -> bool:
+    """Return whether formatting an object of this class, apart from its fields, may run code of the model."""
+    return bool(find_formatters(kind) or find_field_formatters(kind))
 
 
 def _is_special(name: str) -> bool:
@@ -185,10 +214,10 @@ def is_record(kind: Any) -> bool:
     if not isinstance(kind, type):
         return False
     allowed = _OF_OBJECTS | _OF_MUTABLE_OBJECTS
-    if dataclasses.is_dataclass(kind):
-        _check_dataclass(kind)
-    elif is_attrs_class(kind):
+    if is_attrs_class(kind):
         _check_attrs_class(kind)
+    elif dataclasses.is_dataclass(kind):
+        _check_dataclass(kind)
     elif issubclass(kind, tuple) and hasattr(kind, "_fields"):
         _check_named_tuple(kind)
         allowed = set()
@@ -199,6 +228,8 @@ def is_record(kind: Any) -> bool:
         raise Unsupported(
             f"{kind.__name__} has a metaclass, {type(kind).__name__}", "leave it out, or inherit from ABC"
         )
+    if kind in copyreg.dispatch_table:
+        raise Unsupported(f"copyreg has a function that copies {kind.__name__}", "do not register it")
     for base in (base for base in kind.__mro__ if base not in (tuple, object, *_INTERFACE_BASES)):
         for name, member in vars(base).items():
             is_allowed = name in allowed and (isinstance(member, FunctionType) or name == "__hash__")
@@ -229,7 +260,8 @@ def _check_attrs_class(kind: Any) -> None:
             raise Unsupported(what, "declare a plain field, and check or compute its value where the object is created")
     has_setter = kind.__setattr__ is not object.__setattr__ and not is_frozen(kind)
     is_identity = is_frozen(kind) and kind.__eq__ is object.__eq__
-    if has_setter or is_identity or not is_written_by_attrs(vars(kind).get("__init__")):
+    has_two_orders = has_generated_order(kind) and any(user_method(kind, name) for name in COMPARISONS.values())
+    if has_setter or is_identity or has_two_orders or not is_written_by_attrs(vars(kind).get("__init__")):
         raise Unsupported(
             f"{kind.__name__} is no plain attrs class", "write @attrs.define or @attrs.frozen, without options"
         )
@@ -273,10 +305,12 @@ def is_plain_enum(kind: Any) -> bool:
     """Return whether this is an Enum without operators of its own."""
     if type(kind) is not EnumType or kind.__bases__ not in ((Enum,), (IntEnum,), (StrEnum,), (str, Enum)):
         return False
-    own = (name for name, member in vars(kind).items() if not _is_inherited(kind, name, member))
+    own = [name for name, member in vars(kind).items() if not _is_inherited(kind, name, member)]
+    if any(name in own and name not in kind.__members__ for name in ("name", "value", "_name_", "_value_")):
+        return False
     return all(name in ("__new__", "__new_member__", "__init__") for name in filter(_is_special, own))
 
 
 def _is_inherited(kind: type, name: str, member: Any) -> bool:
     """Return whether `enum` has copied this member from a base class, as it does with `__format__`."""
-    return any(vars(base).get(name, kind) is member for base in (*kind.__mro__[1:], str))
+    return any(vars(base).get(name, kind) is member for base in kind.__mro__[1:])

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from ..smt import terms as smt
 from ..smt.terms import Term
+from . import magnitudes
 from . import values as sym
 from .aggregates import Aggregates
 from .classes import user_method
@@ -43,6 +44,8 @@ class CollectionMethods(Aggregates):
     def _copy(self, value: Value, /) -> Value:
         value = self.unwrap(value)
         require_data(value, "copied")
+        if sym.is_a(value, object, sym.Keys):
+            raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
         if is_defaultdict(value) and sym.is_mutable(default_value(value.default)):  # reading may have added to it
             raise Unsupported("a shallow copy of a defaultdict shares its values", "use copy.deepcopy")
         return sym.with_origins(value, ())
@@ -51,10 +54,15 @@ class CollectionMethods(Aggregates):
         """Evaluate `copy.deepcopy(value)`."""
         raise NotImplementedError
 
+    def require_within(self, number: Value, limit: magnitudes.Limit) -> None:
+        """Raise Unsupported if the number may be too large for an operation."""
+        raise NotImplementedError
+
     def _deque(self, iterable: Value = EMPTY_TUPLE, /, maxlen: Value = None) -> Value:
         items = self.iterate(iterable)
         if maxlen is not None:  # such a deque can only be bookkeeping
             self.require(smt.le(smt.ZERO, sym.to_int(maxlen)), "the length is not negative")
+            self.require_within(maxlen, magnitudes.LENGTH)
             if any(sym.branches(items)):
                 raise Unsupported("a deque with a maxlen starts with items", "leave out maxlen")
             return sym.Untracked(deque, frozenset())

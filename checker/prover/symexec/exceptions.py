@@ -57,6 +57,7 @@ class Exceptions(Statements):
             case ast.With([ast.withitem(ast.Call(function, errors, []), None)], body):
                 if self.evaluate(function) is suppress:
                     handler = ast.ExceptHandler(ast.Tuple(errors, ast.Load()), None, [])
+                    self._error_classes(_locate(handler, node))  # Python evaluates them even if nothing is raised
                     return self._execute_try(_locate(ast.Try(body, [handler], [], []), node))
         return super().execute(node)
 
@@ -64,8 +65,9 @@ class Exceptions(Statements):
         """Evaluate `function(*args, **keywords)`."""
         if function is not keep_in_error:
             return super().call(function, args, keywords)
-        self.note_error_arguments(args)
-        return super().call(print, args, keywords)
+        self.heap.error_arguments += args
+        self.format_values(args)
+        return None
 
     def _offer_error(self, name: ast.expr, args: list[ast.expr]) -> None:
         """Offer the error of `raise name(*args)` to the trial. A handler can do no more with it than print it."""
@@ -123,7 +125,8 @@ class Exceptions(Statements):
         return found
 
     def _error_classes(self, handler: ast.ExceptHandler) -> tuple[type, ...]:
-        named: Value = self.evaluate(handler.type) if handler.type else BaseException
+        with self.read_only("where the errors to be caught are named"):
+            named: Value = self.evaluate(handler.type) if handler.type else BaseException
         classes = named.items if isinstance(named, SymTuple) and named.kind is tuple else (named,)
         if not all(type(one) is type and issubclass(one, BaseException) for one in classes):
             raise Unsupported("`except` names something other than exception classes", "write `except KeyError:`")

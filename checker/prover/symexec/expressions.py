@@ -18,7 +18,7 @@ import inspect
 from abc import ABCMeta
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import reduce
 from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType
 from typing import Any, Protocol
@@ -26,10 +26,10 @@ from typing import Any, Protocol
 from precede.models import Model
 from ..smt import terms as smt
 from ..smt.terms import Term
-from . import hypotheses
+from . import hypotheses, magnitudes
 from . import values as sym
 from .aggregates import MISSING
-from .arrays import Arrays, Span, to_index
+from .arrays import Arrays, Span, to_index, uses_arrays
 from .classes import CACHED_FUNCTION, COMPARISONS, OPERATORS, is_descriptor, is_dict_record, is_plain_enum, user_method
 from .collection_methods import APPENDING_METHODS, EMPTY_TUPLE, MUTATING_METHODS
 from .declared_fields import declares_fields
@@ -53,6 +53,7 @@ from .scopes import (
     to_symbolic,
 )
 from .shapes import field_names
+from .type_expressions import require_plain_type
 from .values import EnumWord, SymCollection, SymString, SymTuple, Unsupported, Value
 
 _IDENTITY_AND_MEMBERSHIP = ast.Is | ast.IsNot | ast.In | ast.NotIn
@@ -140,21 +141,21 @@ class Expressions(Arrays):
     def subscript(self, container: Value, index: Value) -> Value:
         """Evaluate `container[index]`, also by a record's own method."""
         if isinstance(container, SymTuple) and (method := user_method(container.kind, "__getitem__")):
-            return self.call(method, [container, index], {})
+            return self.call_operator(method, [container, index])
         return self.item(container, index)
 
     def _call_special(self, record: Value, name: str, *args: Value) -> Value:
         """Return the result of a record's own special method, which must change nothing; MISSING if it has none."""
         if not isinstance(record, SymTuple) or (method := user_method(record.kind, name)) is None:
             return MISSING
-        with self.read_only(f"in {name}"):
-            return self.call(method, [record, *args], {})
+        return self.call_implicitly(method, [record, *args], name)
 
     def members(self, value: Value) -> Value:
         """Return the result of iterating, also by a record's own method."""
         if (iterator := self._call_special(value := self.unwrap(value), "__iter__")) is MISSING:
             return super().members(value)
-        if not isinstance(iterator, OneShotIterator) or hasattr(value.kind, "keys"):
+        has_keys = hasattr(value.kind, "keys") or "keys" in field_names(value.kind)
+        if has_keys or not isinstance(iterator, OneShotIterator):
             raise Unsupported(
                 f"{sym.describe(value)} has keys, or its __iter__ gives no iterator", "iterate over a field"
             )
@@ -163,9 +164,14 @@ class Expressions(Arrays):
         return super().members(iterator)
 
     def _len(self, value: Value, /) -> Value:
-        if (size := self._call_special(value := self.unwrap(value), "__len__")) is MISSING:
+        if (size := self._call_special(value := self.unwrap(value), "__len__")) is not MISSING:
+            self.require(smt.le(smt.ZERO, size := to_index(size, "a length")), "the length is not negative")
+            self.require_within(size, magnitudes.LENGTH)
+        elif sym.is_a(value, range) and any(x.sort == smt.INT for b in value.branches for x in b.bound):
+            size = super()._len(value)  # unlike other collections, a range of any length fits into memory
+            self.require_within(magnitudes.stored_at(magnitudes.KEYS), magnitudes.LENGTH)
+        else:
             return super()._len(value)
-        self.require(smt.le(smt.ZERO, size := to_index(size, "a length")), "the length is not negative")
         hypotheses.assumed.add(hypotheses.SMALL_LENGTHS)
         return size
 
@@ -188,8 +194,7 @@ class Expressions(Arrays):
                 return smt.not_(self._compare_operands(ast.Eq, a, b))
             for which, operands in ((op, [a, b]), (reflected.get(op), [b, a])):
                 if method := user_method(a.kind, COMPARISONS.get(which, "")):
-                    with self.read_only("in a comparison"):
-                        result = self.call(method, operands, {})
+                    result = self.call_implicitly(method, operands, method.__name__)
                     if not isinstance(result, Term) or result.sort != smt.BOOL:
                         raise Unsupported(f"{method.__name__} returns {sym.describe(result)}", "return True or False")
                     return result
@@ -197,17 +202,15 @@ class Expressions(Arrays):
 
     def _truth_of(self, value: Value) -> Term:
         """Evaluate `bool(value)`, also by a record's own method."""
-        if (answer := self._call_special(value, "__bool__")) is not MISSING:
-            if not isinstance(answer, Term) or answer.sort != smt.BOOL:
-                raise Unsupported(f"__bool__ returns {sym.describe(answer)}", "return True or False")
-            return answer
+        if isinstance(value, SymTuple) and user_method(value.kind, "__bool__"):
+            return self.call_bool_method(value, may_be_numpy=uses_arrays())
         has_length = isinstance(value, SymTuple) and user_method(value.kind, "__len__")
         return self.compare(ast.Lt, smt.ZERO, self._len(value)) if has_length else sym.to_bool(value)
 
     def binary(self, op: type[ast.operator], a: Value, b: Value) -> Value:
         """Evaluate `a op b`, also by a record's own method."""
         if isinstance(a := self.unwrap(a), SymTuple) and (method := user_method(a.kind, OPERATORS.get(op, ""))):
-            return self.call(method, [a, b], {})
+            return self.call_operator(method, [a, b])
         return super().binary(op, a, b)
 
     def evaluate_test(self, node: ast.expr) -> Term:
@@ -247,7 +250,9 @@ class Expressions(Arrays):
             case ast.GeneratorExp() | ast.ListComp() | ast.SetComp() | ast.DictComp():
                 return self._evaluate_comprehension(node)
             case ast.JoinedStr(parts):
-                return self.format_values([self._evaluate_field(x) for x in parts if isinstance(x, ast.FormattedValue)])
+                return self.format_values(list(map(self.evaluate, parts)))
+            case ast.FormattedValue():
+                return self._evaluate_field(node)
             case ast.NamedExpr(target, source) if self.scope.test_path is self.path:
                 self.assign(target, found := self.evaluate(source))
                 return found
@@ -393,19 +398,13 @@ class Expressions(Arrays):
             annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(spec)]
             for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):
                 self._check_annotation(annotation)
-        defaults = [*zip(reversed([*spec.posonlyargs, *spec.args]), reversed(spec.defaults), strict=False)]
+        defaults = [*zip(reversed([*spec.posonlyargs, *spec.args]), reversed(spec.defaults), strict=False)][::-1]
         defaults += [(arg, default) for arg, default in zip(spec.kwonlyargs, spec.kw_defaults, strict=True) if default]
         return Closure(node, self.scope, {arg.arg: self.evaluate(default) for arg, default in defaults})
 
     def _check_annotation(self, node: ast.expr) -> None:
-        """Raise Unsupported unless a type expression reads only global names, and evaluates without an error."""
-        function = self.scope.function
-        local = {*function.__code__.co_varnames, *function.__code__.co_cellvars, *self.scope.local_names}
-        if local.isdisjoint(mentioned_names(node)) and not any(isinstance(x, ast.Call) for x in ast.walk(node)):
-            with suppress(Exception):
-                eval(ast.unparse(node), function.__globals__, {})
-                return
-        raise Unsupported(f"the type `{ast.unparse(node)[:60]}` cannot be evaluated", "correct it, or leave it out")
+        local = [name for name in mentioned_names(node) if not self.scope.is_global(name)]
+        require_plain_type(node, self.scope.function.__globals__, local)
 
     def _conditional(self, test: Term, yes: Callable[[], Value], no: Callable[[], Value]) -> Value:
         if test.op == "const":
@@ -550,8 +549,7 @@ class Expressions(Arrays):
         if type(member) in (FunctionType, CACHED_FUNCTION):
             return member if instance is None else BoundMethod(member, instance)
         if type(member) is property and instance is not None:
-            with self.read_only("in a property"):
-                return self.call(member.fget, [instance], {})
+            return self.call_implicitly(member.fget, [instance], "a property")
         if type(member) in (MethodDescriptorType, ClassMethodDescriptorType) and member.__objclass__ is kind:
             return member
         if type(member) is WrapperDescriptorType:

@@ -36,6 +36,7 @@ from .values import Branch, Maybe, Origin, SymCollection, SymTuple, Unreadable, 
 Variables = dict[str, Value]
 LOST = "lost"
 """The `how` of a Write that has made its slot unreadable."""
+CHANGE_ADVICE = "change it in a plain statement or `for` loop, or change a copy.deepcopy"
 COPY_ADVICE = "give each place a copy of its own, such as list(V), dict(V) or copy.deepcopy(M)"
 
 
@@ -195,6 +196,9 @@ class Heap:
         """The slots of a queue that a rewritten loop gives other contents than Python does. They cannot be read."""
         self.barrier, self.barrier_reason = 0, ""
         """Sites with a smaller serial number must not be changed now."""
+        self.barrier_advice = CHANGE_ADVICE
+        self.error_arguments: list[Value] = []
+        """The values in the exceptions that a handler may have caught, and so may format at a later time."""
         self.yielded: set[Site] = set()
         """The sites of the objects that a running generator has yielded. They must not be changed either."""
         self.reads: list[Site] = []
@@ -312,7 +316,7 @@ class Heap:
             other = self.sites[name]
             if other.serial < self.barrier or other in self.yielded:
                 what = f"{other.name} is changed in place {self.barrier_reason}"
-                raise Unsupported(what, "change it in a plain statement or `for` loop, or change a copy.deepcopy")
+                raise Unsupported(what, self.barrier_advice)
             if other is not site:
                 what = f"{site.name} is changed in place, and another name may refer to it"
                 memory[name] = Unsupported(what, COPY_ADVICE)

@@ -26,7 +26,7 @@ import numpy as np
 
 from ..smt import terms as smt
 from ..smt.terms import Term
-from . import preconditions
+from . import magnitudes, preconditions
 from . import values as sym
 from .aggregates import MISSING
 from .classes import CACHED_FUNCTION, is_dict_record, is_record
@@ -261,6 +261,7 @@ class Library(Formatting):
     def _range(self, first: Value, second: Value = MISSING, step: Value = smt.ONE, /) -> SymCollection:
         """Evaluate `range`. A range of n numbers, for n processes, is a vector; a descending one loses its order."""
         start, stop = map(sym.to_int, (smt.ZERO, first) if second is MISSING else (first, second))
+        magnitudes.recorded.note_stored(magnitudes.KEYS, start, stop)
         if step is smt.constant(-1):
             return SymCollection(range, self._range(smt.plus(stop, 1), smt.plus(start, 1)).branches)
         if step is not smt.ONE:
@@ -292,6 +293,7 @@ class Library(Formatting):
         return self._zip(sym.pad(start, indexes) if items.padded else indexes, items)
 
     def _zip(self, *iterables: Value, strict: Value = None) -> Value:
+        sym.to_bool(strict)  # Python tests it
         parts = [self.iterate(one) for one in iterables]
         if len(parts) == 1:
             return self.make_iterator(self.map_items(parts[0], sym.tuple_of))

@@ -22,10 +22,10 @@ from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import values as sym
-from .classes import FORMATTERS, field_names, is_dict_record, user_method
-from .heap import Heap, Site, as_constant, find_ancestors
+from .classes import field_names, is_dict_record
+from .heap import CHANGE_ADVICE, Heap, Site, as_constant, find_ancestors
 from .item_order import HeadChoices, begins_with_variables, last_item, leaves
-from .preconditions import components, order_key, require_data, require_eager, require_hashable, require_one_type
+from .preconditions import order_key, require_data, require_eager, require_hashable, require_one_type
 from .rewrite_advice import operator_advice
 from .scopes import OneShotIterator
 from .shapes import Entries, arbitrary_value, deduplicate, infer_shape
@@ -89,7 +89,6 @@ class Operators:
         self._all_keys: dict[Site, SymCollection] = {}  # the last result of `with_all_keys` for each defaultdict
         self._iterated: dict[Site, SymCollection] = {}  # those of them that an enclosing loop goes through
         self._catch: Catcher | None = None
-        self.errors_have_formatters = False
         self.choices: HeadChoices | None = None
         """The queue heads taken so far. None if the model has no buffers, relays or signals, and so no queues."""
 
@@ -108,15 +107,15 @@ class Operators:
             self.path, self.depth, self.loop_variables = before
 
     @contextmanager
-    def read_only(self, reason: str) -> Iterator[None]:
+    def read_only(self, reason: str, advice: str = CHANGE_ADVICE) -> Iterator[None]:
         """Refuse changes of the existing objects in the block, which Python may run at another time, or not once."""
-        heap, before = self.heap, (self.heap.barrier, self.heap.barrier_reason)
-        heap.barrier, heap.barrier_reason = heap.count, reason
+        heap, before = self.heap, (self.heap.barrier, self.heap.barrier_reason, self.heap.barrier_advice)
+        heap.barrier, heap.barrier_reason, heap.barrier_advice = heap.count, reason, advice
         try:
             with self.catching(None):
                 yield
         finally:
-            heap.barrier, heap.barrier_reason = before
+            heap.barrier, heap.barrier_reason, heap.barrier_advice = before
 
     @contextmanager
     def catching(self, catch: Catcher | None) -> Iterator[None]:
@@ -130,13 +129,8 @@ class Operators:
     def raise_unless(self, condition: Term, error: type[Exception], *args: Value) -> None:
         """Note that Python raises `error(*args)` exactly if the condition is false. The caller also `require`s it."""
         if self._catch:
-            self.note_error_arguments(args)
+            self.heap.error_arguments += args
             self._catch(error, smt.and_(self.path, smt.not_(condition)))
-
-    def note_error_arguments(self, args: Sequence[Value]) -> None:
-        """Note that an exception holds these values, which a handler may format at a later time."""
-        kinds = (part.kind for arg in args for part in components(arg) if isinstance(part, SymTuple))
-        self.errors_have_formatters |= any(user_method(kind, name) for kind in kinds for name in FORMATTERS)
 
     @contextmanager
     def iterating(self, iterable: Value) -> Iterator[None]:
@@ -533,6 +527,8 @@ class Operators:
             raise Unsupported("== is applied to an array or None", "test `is None` first, and then use np.array_equal")
         if op is ast.Is and not any(x is None or isinstance(x, EnumWord) for x in (a, b)):
             raise Unsupported("`is` compares with something other than None or a member of an Enum", "write ==")
+        if op is ast.Is and (a is None or b is None):
+            return smt.not_(sym.split_optional(b if a is None else a)[0])
         if op in (ast.Is, ast.Eq):
             return sym.equal(a, b)
         a, b = self.unwrap(a), self.unwrap(b)

@@ -25,25 +25,13 @@ from precede.checker.core.identity import is_identical
 from precede.models import Model
 from ..smt import terms as smt
 from ..smt.terms import Term
-from . import hypotheses
+from . import hypotheses, magnitudes
 from . import values as sym
 from .classes import is_generated
-from .declared_fields import declared_fields, has_generated_order
+from .declared_fields import declared_fields, has_generated_order, is_frozen
 from .scopes import Closure, OneShotIterator, mutable_depth, to_symbolic
 from .values import SETS, EnumWord, SymCollection, SymString, SymTuple, Unsupported, Value, possible_words, tuple_of
-
-
-def components(value: Value) -> Iterator[Value]:
-    """Yield the value and all values inside it."""
-    yield value
-    for part in _children(value):
-        yield from components(part)
-
-
-def _children(value: Value) -> tuple[Value, ...]:
-    if isinstance(value, SymCollection):
-        return tuple(branch.item for branch in value.branches)
-    return value.items if isinstance(value, SymTuple) else (value.value,) if isinstance(value, sym.Maybe) else ()
+from .values import components as components
 
 
 def is_string(value: Value) -> bool:
@@ -78,6 +66,14 @@ def require_hashable(value: Value) -> None:
     for part in components(value):
         if isinstance(part, SymTuple) and not all(one.in_equality for one in declared_fields(part.kind)):
             raise Unsupported(f"{sym.describe(part)} is hashed, and == ignores one of its fields", "compare all fields")
+        if isinstance(part, SymTuple) and is_frozen(part.kind) and not _has_generated_hash(part.kind):
+            raise Unsupported(
+                f"{sym.describe(part)} is hashed, but not by its fields", "leave out the option for hashing"
+            )
+
+
+def _has_generated_hash(kind: type) -> bool:
+    return isinstance(kind.__hash__, FunctionType) and is_generated(kind, "__hash__")
 
 
 def require_eager(value: Value) -> None:
@@ -96,7 +92,8 @@ def are_confusable(a: Value, b: Value) -> bool:
         return False
     if isinstance(a, SymTuple) and isinstance(b, SymTuple):
         return len(a.items) == len(b.items) and (a.kind is not b.kind or any(map(are_confusable, a.items, b.items)))
-    return a.kind is not b.kind or any(are_confusable(x, y) for x, y in product(_children(a), _children(b)))
+    pairs = product(sym.direct_parts(a), sym.direct_parts(b))
+    return a.kind is not b.kind or any(are_confusable(x, y) for x, y in pairs)
 
 
 def _family(value: SymTuple | SymCollection) -> Any:
@@ -106,7 +103,7 @@ def _family(value: SymTuple | SymCollection) -> Any:
 
 def require_one_type(a: SymCollection, b: SymCollection) -> None:
     """Raise Unsupported if it matters which of two equal items of these collections Python keeps."""
-    for x, y in product(_children(a), _children(b)):
+    for x, y in product(sym.direct_parts(a), sym.direct_parts(b)):
         if are_confusable(x, y):
             what = f"{sym.describe(x)} may replace an equal value of another type"
             raise Unsupported(what, "give all items or keys one type")
@@ -169,6 +166,7 @@ def forget_checked_caches() -> None:
     _checked.clear()
     sym.look_alikes.clear()
     hypotheses.assumed.clear()
+    magnitudes.recorded.clear()
 
 
 def require_cacheable(function: Any, arguments: SymTuple) -> None:
@@ -198,7 +196,10 @@ def _fields_of(model: Model) -> SymTuple:
     compared = [field.name for field in fields(owner) if field.compare] if is_generated(owner, "__eq__") else None
     if compared is None or not vars(model).keys() <= set(compared):
         raise Unsupported("a cache may ignore an attribute of the model", "remove the cache")
-    return SymTuple(type(model), tuple(_symbolic_or_none(getattr(model, name)) for name in compared))
+    values = tuple(_symbolic_or_none(getattr(model, name)) for name in compared)
+    if not _has_generated_hash(type(model)) or any(map(mutable_depth, values)):
+        raise Unsupported("a cache hashes the model, which may fail or run its own code", "remove the cache")
+    return SymTuple(type(model), values)
 
 
 def _symbolic_or_none(value: Any) -> Value:

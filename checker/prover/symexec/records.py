@@ -10,6 +10,7 @@ from . import values as sym
 from .classes import keyed_record, user_method
 from .collection_methods import CollectionMethods
 from .declared_fields import NO_DEFAULT, DeclaredField, declared_fields, declares_fields, is_attrs_class
+from .preconditions import is_string
 from .scopes import StarArgument, to_symbolic
 from .shapes import field_names
 from .values import SymTuple, Unsupported, Value
@@ -106,7 +107,12 @@ def make_keyed_record(fields: dict[str, Value], real: type = dict) -> SymTuple:
 
 def _make_record(kind: Any, parts: tuple[Value, ...]) -> SymTuple:
     """Build a record. A Step loses its name, which matters only to the reader of a trace."""
-    return SymTuple(kind, (*parts[:-1], STEP_NAME) if kind is Step else parts)
+    if kind is not Step:
+        return SymTuple(kind, parts)
+    name = parts[-1].value if isinstance(parts[-1], sym.Maybe) else parts[-1]
+    if not (name is None or name is STEP_NAME or is_string(name)):  # precede would test and format it
+        raise Unsupported(f"the name of a step is {sym.describe(name)}", "write an f-string")
+    return SymTuple(kind, (*parts[:-1], STEP_NAME))
 
 
 def bind_arguments(function: Any, name: str, args: list[Value], keywords: dict[str, Value]) -> dict[str, Value]:

@@ -21,6 +21,7 @@ from ..smt.terms import Term
 from . import values as sym
 from .classes import field_names, is_plain_enum, is_record
 from .heap import Site, as_constant, find_sites
+from .log_handlers import require_plain_logger
 from .rewrite_advice import unsupported_constant
 from .sources import Definition as Definition
 from .sources import find_definition as find_definition
@@ -215,9 +216,12 @@ def _convert_constant(value: Any) -> Value:
     kind = type(value)
     if kind in (int, bool):
         return smt.constant(value)
+    if kind is str and any("\ud800" <= letter <= "\udfff" for letter in value):
+        raise Unsupported("a string has a surrogate code point, which cannot be printed", "write the character itself")
     if value is None or kind is str or isinstance(value, Model | ModuleType | Term | sym.Opaque):
         return value
     if kind in (logging.Logger, logging.RootLogger):
+        require_plain_logger(value)
         return sym.LOGGER
     if is_plain_enum(kind):
         return EnumWord(value)
@@ -232,6 +236,6 @@ def _convert_constant(value: Any) -> Value:
     if kind in (frozenset, set, dict):
         items = value.items() if kind is dict else value
         return SymCollection(kind, tuple(sym.Branch((), smt.TRUE, _convert_constant(item)) for item in items))
-    if callable(value):
+    if callable(value) and not isinstance(value, str):
         return value
     raise unsupported_constant(value)

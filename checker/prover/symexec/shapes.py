@@ -29,6 +29,7 @@ from typing import Any
 
 from ..smt import terms as smt
 from ..smt.terms import BOOL, INT, PROCESS, Symbol, Term
+from . import magnitudes
 from . import values as sym
 from .classes import field_names as field_names
 from .item_order import begins_with_variables
@@ -408,6 +409,9 @@ def _key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], 
 def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], require: Require) -> tuple[Term, Value]:
     """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
     parts = _key_values(shape, key)
+    for branch in value.branches if isinstance(value, SymCollection) else sym.branches(value):
+        if branch.test is not smt.FALSE:
+            magnitudes.recorded.note_stored(magnitudes.KEYS, *(get_part(branch.item, at) for at in parts))
     # Each branch gives at most one entry for the key. Where two branches give one, these must be equal.
     keyed = (b._replace(item=_with_parts(b.item, parts), ahead=None) for b in _restrict_to_key(shape, value, key))
     unique = SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed))
@@ -463,6 +467,7 @@ def to_cells(
             number = smt.as_process(value)
             assert number is not None and number.offset == shape.offset
             value = number.process
+        magnitudes.recorded.note_stored(path, value)
         yield Cell(_apply_symbol(path, at, shape.sort).data, value, present)
     elif isinstance(shape, Fields) and shape.kind is sym.Maybe:
         has, value = sym.split_optional(value)

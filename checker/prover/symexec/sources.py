@@ -141,7 +141,7 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
         case ast.MatchValue(value):
             return ast.Compare(subject, [ast.Eq()], [value])
         case ast.MatchSingleton(single):
-            same = ast.Compare(subject, [ast.Eq()], [_constant(single)])
+            same = ast.Compare(subject, [ast.Is() if single is None else ast.Eq()], [_constant(single)])
             return ast.BoolOp(ast.And(), [_call(isinstance, subject, type(single)), same])
         case ast.MatchAs(inner, name):
             bindings += [_assignment(name, subject)] if name else []

@@ -24,6 +24,7 @@ from copy import copy
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from itertools import combinations
+from types import FunctionType
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -32,6 +33,7 @@ from precede.checker.support.errors import SpecificationError
 from precede.models import Packet, Signal
 from ..smt import terms as smt
 from ..smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term, group
+from . import magnitudes
 from .declared_fields import declared_fields, has_generated_equality, is_frozen
 
 NO_REWRITE = "no rewrite is known to make this provable; use `precede check`"
@@ -468,6 +470,20 @@ def describe(value: Value) -> str:
     return repr(value) if value is None or isinstance(value, str) else getattr(value, "__name__", type(value).__name__)
 
 
+def components(value: Value) -> Iterator[Value]:
+    """Yield the value and all values inside it."""
+    yield value
+    for part in direct_parts(value):
+        yield from components(part)
+
+
+def direct_parts(value: Value) -> tuple[Value, ...]:
+    """Return the items or fields of a value; for a collection, one item for each branch."""
+    if isinstance(value, SymCollection):
+        return tuple(branch.item for branch in value.branches)
+    return value.items if isinstance(value, SymTuple) else (value.value,) if isinstance(value, Maybe) else ()
+
+
 def map_terms(value: Value, change: Callable[[Term], Term], of_origins: Callable[[Term], Term] | None = None) -> Value:
     """Return the value with `change` applied to each of its terms; to those of its origins `of_origins`, if given."""
     if isinstance(value, Term):
@@ -598,6 +614,8 @@ def equal(a: Value, b: Value) -> Term:
     """Return the formula `a == b`."""
     if _is_optional(a) or _is_optional(b):
         (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
+        if a is None or b is None:
+            _require_no_own_equality(a, b)
         both = FALSE if a is None or b is None else smt.and_(has_a, has_b, equal(a, b))
         return smt.or_(both, smt.and_(smt.not_(has_a), smt.not_(has_b)))
     if isinstance(a, Term) and isinstance(b, Term):
@@ -632,6 +650,15 @@ def _require_plain_equality(a: Value, b: Value) -> None:
         raise Unsupported(f"{describe(a)} is compared with {describe(b)} as a whole", "compare them key by key")
 
 
+def _require_no_own_equality(*values: Value) -> None:
+    """Raise Unsupported if `==` runs code of the model or of NumPy for a value, even where the answer seems plain."""
+    for value in values:
+        is_own = isinstance(value, SymTuple) and isinstance(value.kind.__eq__, FunctionType)
+        if is_array(value) or (is_own and not has_generated_equality(value.kind)):
+            what = f"{describe(value)}, which has __eq__, is compared with a value of another type"
+            raise Unsupported(what, "write `is None`, or compare values of one type")
+
+
 def _sequences_equal(a: Value, b: Value) -> Term | None:
     """Return the formula `a == b` for sequences or records whose items can be paired; None for other values."""
     if is_padded(a) and is_padded(b):
@@ -640,7 +667,11 @@ def _sequences_equal(a: Value, b: Value) -> Term | None:
         return smt.not_(smt.or_(to_bool(a), to_bool(b)))
     are_tuples = isinstance(a, SymTuple) and isinstance(b, SymTuple)
     if are_tuples and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
-        return smt.and_(*map(equal, a.items, b.items)) if len(a.items) == len(b.items) else FALSE
+        if len(a.items) == len(b.items):
+            return smt.and_(*map(equal, a.items, b.items))
+        for x, y in zip(a.items, b.items, strict=False):  # Python compares the items of tuples before their lengths
+            _require_no_own_equality(*components(x), *components(y))
+        return FALSE
     if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
         p = smt.fresh(PROCESS)
         return smt.forall([p], equal(a.at(p), b.at(p)))
@@ -698,6 +729,7 @@ def _merge_contents(test: Term, a: Value, b: Value) -> Value:
         return FormattedString()
     counts = [x.fields for x in (a, b) if isinstance(x, Untracked) and x.kind is int]
     if counts and len(counts) + sum(isinstance(x, Term) for x in (a, b)) == 2:
+        magnitudes.recorded.note_stored(magnitudes.UNTRACKED, a, b)
         return Untracked(int, frozenset().union(*counts))
     if (merged := _merge_item_by_item(test, a, b)) is not None:
         return merged

@@ -1,0 +1,223 @@
+"""Bounds the size of numbers, for the few operations of Python that raise an error on a huge one.
+
+`str` refuses an int of more than 4,300 digits, a format such as `:.1f` one beyond the range of floats, and `len` a
+result above `sys.maxsize`. The translation records each such *use* of a number, and each term that is stored:
+
+    state.count = state.count + 1       grows by additions: at most 1 for each step of the run
+    state.id = state.count * n + me     at most a product of such numbers
+    state.x = state.x + state.x         doubles, and so has no bound
+
+A *place* is a name under which numbers are stored, such as "state.count". Places that are computed from each other form
+a cycle. If no assignment in a cycle adds or multiplies two of its numbers, they grow by a bounded increment in each
+step. The bound needs a *horizon*: a number that the processes, the steps and the items of a collection stay below.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
+
+from ..smt import terms as smt
+from ..smt.terms import Term
+
+UNBOUNDED = 2**20_000
+"""Stands for any larger bound, and for none."""
+KEYS, UNTRACKED, OTHER = "keys", "untracked", "other"
+"""Three common places: of the numbers in ranges and in the keys of entries, which formulas have as variables; of those
+in bookkeeping fields; and of the symbols that the translation introduces, which may stand for any stored number."""
+_OWN_PLACES = ("state", "control", "signal", "loop")
+"""How the names of those symbols begin for which all assignments are recorded."""
+
+
+class Limit(NamedTuple):
+    """The largest number that an operation accepts, the horizon of its check, and the words for an error."""
+
+    largest: int
+    horizon: int
+    what: str
+
+
+_MAX_DIGITS = min(sys.get_int_max_str_digits() or 4300, 4300)
+_NEVER_REACHED = 2**64  # at a billion steps per second, that takes over 500 years
+TEXT = Limit(10**_MAX_DIGITS - 1, _NEVER_REACHED, "to be formatted")
+FLOAT = Limit(2**1023, _NEVER_REACHED, "to be formatted as a float")
+LENGTH = Limit(sys.maxsize, 2**20, "for a length")
+"""Even a plain counter passes this limit in the end, so the hypothesis `SMALL_LENGTHS` covers longer runs."""
+
+
+class Use(NamedTuple):
+    """A number that must stay within a limit, at `location`. An untracked one names its bookkeeping `fields`."""
+
+    number: Term
+    limit: Limit
+    location: tuple[str, int]
+    fields: frozenset[str] = frozenset()
+
+
+class _Growth(NamedTuple):
+    """The bound max(gain * x + increment, rest) on the size of a term, if x bounds the numbers of one cycle."""
+
+    gain: int = 0
+    increment: int = 0
+    rest: int = 0
+
+
+def stored_at(place: str) -> Term:
+    """Return a term that stands for any number at one of the common places."""
+    return smt.Symbol(place, (), smt.INT)()
+
+
+class Magnitudes:
+    """The numbers that one translation has stored and used."""
+
+    def __init__(self) -> None:
+        self._stored: defaultdict[str, set[Term]] = defaultdict(set)
+        self._uses: dict[Use, None] = {}
+
+    def clear(self) -> None:
+        """Forget all that was recorded."""
+        self._stored.clear()
+        self._uses.clear()
+
+    def note_stored(self, name: str, *values: object) -> None:
+        """Record that the symbol or place of this name may get these values. All but integer terms are ignored."""
+        self._stored[_place_of(name)].update(x for x in values if isinstance(x, Term) and x.sort == smt.INT)
+
+    def note_use(self, use: Use) -> bool:
+        """Record a use. Return False if its number is too large even while all stored numbers are small."""
+        self._uses[use] = None
+        return _estimate(use.number, lambda _: _Growth(rest=1), use.limit.horizon).rest <= use.limit.largest
+
+    def find_excess(self) -> Use | None:
+        """Return a use whose number may exceed its limit, now that all stored terms are known."""
+        for horizon in {use.limit.horizon for use in self._uses}:
+            bounds = _Bounds(self._stored, horizon)
+            for use in self._uses:
+                if use.limit.horizon == horizon and bounds.of_term(use.number) > use.limit.largest:
+                    return use
+        return None
+
+
+class _Bounds:
+    """The bounds on the numbers at all places, for one horizon."""
+
+    def __init__(self, stored: dict[str, set[Term]], horizon: int) -> None:
+        self._stored = defaultdict(set, stored)
+        self._stored[OTHER] = self._stored[OTHER] | {stored_at(place) for place in stored if place != UNTRACKED}
+        self._horizon, self._bounds = horizon, dict[str, int]()
+        self._reads = {place: self._find_reads(terms) for place, terms in self._stored.items()}
+
+    def of_term(self, term: Term) -> int:
+        """Return a bound on the absolute value of the term."""
+        return _estimate(term, lambda place: _Growth(rest=self._of_place(place)), self._horizon).rest
+
+    def _of_place(self, place: str) -> int:
+        if place not in self._bounds:
+            cycle = {one for one in self._find_sources(place) if place in self._find_sources(one)}
+
+            def growth_of(one: str) -> _Growth:
+                return _Growth(gain=1) if one in cycle else _Growth(rest=self._of_place(one))
+
+            growth = _widest(_estimate(x, growth_of, self._horizon) for one in cycle for x in self._stored[one])
+            bound = UNBOUNDED if growth.gain > 1 else growth.rest + growth.increment * self._horizon
+            self._bounds |= dict.fromkeys(cycle, min(bound, UNBOUNDED))
+        return self._bounds[place]
+
+    def _find_reads(self, terms: Iterable[Term]) -> set[str]:
+        """Return the places on which the sizes of the terms depend."""
+        found = set()
+
+        def note(place: str) -> _Growth:
+            found.add(place)
+            return _Growth()
+
+        for term in terms:
+            _estimate(term, note, self._horizon)
+        return found
+
+    def _find_sources(self, place: str) -> set[str]:
+        """Return the place, and those from which its numbers are computed, directly or through others."""
+        found, todo = {place}, [place]
+        while todo:
+            new = self._reads.get(todo.pop(), set()) - found
+            found |= new
+            todo += new
+        return found
+
+
+def _place_of(name: str) -> str:
+    return name if name.startswith(_OWN_PLACES) or name in (KEYS, UNTRACKED) else OTHER
+
+
+def _estimate(term: Term, growth_of: Callable[[str], _Growth], horizon: int) -> _Growth:
+    """Bound the size of a term, given a bound for each place."""
+    known: dict[Term, _Growth] = {}
+    count = _Growth(rest=horizon)
+
+    def visit(part: Term) -> _Growth:
+        if part not in known:
+            known[part] = _Growth(*(min(x, UNBOUNDED) for x in compute(part)))
+        return known[part]
+
+    def compute(part: Term) -> _Growth:
+        match part.op:
+            case "const":
+                return _Growth(rest=abs(part.data))
+            case "var":  # "number" is that of a message
+                return count if part.data == "number" else growth_of(KEYS)
+            case "apply":
+                is_count = part.data == smt.RANK or part is smt.PROCESS_COUNT
+                return count if is_count else growth_of(_place_of(part.data.name))
+            case "+" | "-":
+                return _add(*map(visit, part.args))
+            case "*":
+                return _multiply(*map(visit, part.args))
+            case "div":
+                return visit(part.args[0])
+            case "mod":
+                return visit(part.args[1])
+            case "sum":
+                return _multiply(count, visit(smt.open_binder(part)[1]))
+            case "greatest":
+                return _widest(map(visit, _find_candidates(part)))
+        assert part.op in ("ite", "max", "min"), part.op
+        return _widest(map(visit, part.args[-2:]))
+
+    return visit(term) if term.sort == smt.INT else _Growth(rest=1)
+
+
+def _find_candidates(maximum: Term) -> Iterator[Term]:
+    """Yield terms that are as large as any number over which a maximum ranges."""
+    for _, test, value in smt.maximum_candidates(maximum):
+        yield value
+        if value.op == "var":  # "x == t + 5 for a key t" may have been simplified to "x - 5 is a key"
+            yield from (smt.plus(value, offset) for offset in _find_offsets(test, value, set()))
+
+
+def _find_offsets(term: Term, number: Term, seen: set[Term]) -> Iterator[int]:
+    """Yield each constant that the term adds to this variable."""
+    if number in term.free and term not in seen:
+        seen.add(term)
+        if term.op == "+" and (offset := smt.split_offset(term)[1]):
+            yield offset
+        for part in [smt.open_binder(term)[1]] if isinstance(term.data, smt.Binder) else term.args:
+            yield from _find_offsets(part, number, seen)
+
+
+def _widest(growths: Iterable[_Growth]) -> _Growth:
+    return _Growth(*map(max, zip(_Growth(), *growths, strict=True)))
+
+
+def _add(a: _Growth, b: _Growth) -> _Growth:
+    increment = a.increment + b.increment + (b.rest if a.gain else 0) + (a.rest if b.gain else 0)
+    return _Growth(a.gain + b.gain, increment, a.rest + b.rest)
+
+
+def _multiply(a: _Growth, b: _Growth) -> _Growth:
+    return _Growth(gain=UNBOUNDED) if a.gain or b.gain else _Growth(rest=a.rest * b.rest)
+
+
+recorded = Magnitudes()
+"""The numbers of the latest translation."""
