@@ -1,4 +1,4 @@
-"""The symbolic executor agrees with CPython on generated programs, or refuses them.
+"""The symbolic executor agrees with CPython on the results, effects and errors of generated programs, or refuses them.
 
 A longer run: `PRECEDE_FUZZ_SECONDS=900 PRECEDE_FUZZ_SEED=1 pytest -n 0 -m sweep` with this file.
 """
@@ -13,17 +13,19 @@ import pytest
 from hypothesis import note
 
 from precede.checker.prover.symexec.values import Unsupported
-from tests.common.fixtures.python_programs import PRELUDE, buffer_models, function_source, functions
+from tests.common.fixtures.python_programs import PRELUDE, buffer_models, functions
 from tests.common.oracles.cpython_comparison import compare_function, compare_model
 from tests.common.support.fuzzing import check_examples
 
 GENERATORS = {
-    "functions": (functions().map(function_source), compare_function),
+    "functions": (functions(), compare_function),
     "models": (buffer_models(), compare_model),
 }
+MIN_SHARE = 0.3
+"""The share of the functions that must be translated and compared, so that refusing everything does not pass."""
 
 
-def compare_programs(kind, examples, random_seed, seen):
+def compare_programs(kind, examples, random_seed, seen, **options):
     """Count the programs that are not in `seen`, those that are accepted, and the outcomes of their inputs."""
     (programs, compare), counts = GENERATORS[kind], Counter()
 
@@ -32,7 +34,7 @@ def compare_programs(kind, examples, random_seed, seen):
             return
         note(source.removeprefix(PRELUDE))
         try:
-            outcomes = compare(source, Random(random_seed + source))
+            outcomes = compare(source, Random(random_seed + source), **options)
         except Unsupported:
             counts.update(programs=1)
         else:
@@ -45,10 +47,15 @@ def compare_programs(kind, examples, random_seed, seen):
     return counts
 
 
+def test_a_few_generated_functions_agree_with_cpython():
+    counts = sum((compare_programs("functions", 10, seed, set(), inputs=2) for seed in "123"), Counter())
+    assert counts["compared"] >= MIN_SHARE * counts["programs"], counts
+
+
 @pytest.mark.slow
 def test_generated_functions_agree_with_cpython():
-    counts = compare_programs("functions", 100, "0", set())
-    assert counts["compared"] >= 20 and counts["inputs: error predicted"], counts
+    counts = compare_programs("functions", 200, "2", set())
+    assert counts["compared"] >= MIN_SHARE * counts["programs"] and counts["inputs: error predicted"], counts
 
 
 @pytest.mark.slow
@@ -68,4 +75,5 @@ def test_many_generated_programs_agree_with_cpython(capsys):
     with capsys.disabled():
         for kind, counts in totals.items():
             print(f"\n{kind}, seed {first}:", "; ".join(f"{name} {number:,}" for name, number in counts.items()))
-    assert all(counts["compared"] for counts in totals.values())
+    assert totals["models"]["compared"]
+    assert totals["functions"]["compared"] >= MIN_SHARE * totals["functions"]["programs"]

@@ -124,6 +124,8 @@ class Aggregates(Operators):
         """Evaluate `sorted`. Only an ascending order is tracked; code that depends on another order is rejected."""
         items = self.iterate(iterable)
         keys, branches = self.sort_keys(items, key), sym.unordered_branches(items)
+        if _is_integer(reverse) and reverse not in (smt.ZERO, smt.ONE):  # Python converts it to a machine word
+            raise Unsupported("the option reverse of a sort is a number", "pass True or False")
         is_forward = sym.to_int(reverse) is smt.ZERO
         by_variables = is_forward and begins_with_variables(list(sym.branches(keys)))
         ascending = not branches or (key is None and is_forward) or (by_variables and begins_with_variables(branches))

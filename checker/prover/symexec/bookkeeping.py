@@ -305,7 +305,7 @@ class UntrackedValues(HeapQueues):
         """Return a string that shows the values."""
         for value in values:
             if isinstance(value, Untracked):
-                self.require_within(value, magnitudes.TEXT)
+                self.require_within(value, magnitudes.text_limit())
                 _active().note(value, needs="" if value.kind is int else _PRINTABLE)
         return super().format_values([x for x in values if not isinstance(x, Untracked)])
 

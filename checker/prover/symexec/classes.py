@@ -16,6 +16,7 @@ import inspect
 import reprlib
 import sys
 from abc import ABC, ABCMeta
+from collections.abc import Mapping, Sequence
 from enum import Enum, EnumType, IntEnum, StrEnum
 from functools import cache
 from types import FunctionType, MemberDescriptorType, SimpleNamespace
@@ -118,10 +119,10 @@ def _is_standard_formatter(kind: type, name: str, member: Any) -> bool:
     return is_inherited or is_generated(kind, name)
 
 
-def find_field_formatters(kind: Any) -> dict[str, Any]:
-    """Return the functions that an attrs class has been given as `field(repr=...)`, by the names of their fields."""
-    fields = (one for base in reversed(kind.__mro__) for one in vars(base).get("__attrs_attrs__", ()))
-    return {one.name: one.repr for one in fields if callable(one.repr)}
+def find_field_formatters(kind: Any) -> list[tuple[str, Any]]:
+    """Return the functions that an attrs class or a base has as `field(repr=...)`, each after its field's name."""
+    fields = (one for base in kind.__mro__ for one in vars(base).get("__attrs_attrs__", ()))
+    return [(one.name, one.repr) for one in fields if callable(one.repr)]
 
 
 def has_own_formatting(kind: Any) -> bool:
@@ -214,10 +215,10 @@ def is_record(kind: Any) -> bool:
     if not isinstance(kind, type):
         return False
     allowed = _OF_OBJECTS | _OF_MUTABLE_OBJECTS
-    if is_attrs_class(kind):
-        _check_attrs_class(kind)
-    elif dataclasses.is_dataclass(kind):
+    if dataclasses.is_dataclass(kind):
         _check_dataclass(kind)
+    elif is_attrs_class(kind):
+        _check_attrs_class(kind)
     elif issubclass(kind, tuple) and hasattr(kind, "_fields"):
         _check_named_tuple(kind)
         allowed = set()
@@ -228,6 +229,8 @@ def is_record(kind: Any) -> bool:
         raise Unsupported(
             f"{kind.__name__} has a metaclass, {type(kind).__name__}", "leave it out, or inherit from ABC"
         )
+    if issubclass(kind, Mapping | Sequence) and not issubclass(kind, tuple | list | dict):  # `match` would index it
+        raise Unsupported(f"{kind.__name__} is registered as a Mapping or a Sequence", _PLAIN)
     if kind in copyreg.dispatch_table:
         raise Unsupported(f"copyreg has a function that copies {kind.__name__}", "do not register it")
     for base in (base for base in kind.__mro__ if base not in (tuple, object, *_INTERFACE_BASES)):
@@ -271,6 +274,7 @@ def _check_dataclass(kind: Any) -> None:
     """Raise Unsupported unless the generated constructor and comparisons work field by field, as by default."""
     options, fields = vars(kind).get("__dataclass_params__"), dataclasses.fields(kind)
     plain = options and (options.eq or not options.frozen) and options.init and not issubclass(kind, tuple)
+    plain = plain and not is_attrs_class(kind)
     given = {f.name for f in fields if f.init}
     plain = plain and (len(given) == len(fields) or not options.frozen)
     has_two_orders = plain and options.order and any(user_method(kind, name) for name in COMPARISONS.values())

@@ -23,6 +23,7 @@ from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import scopes
 from .raise_rewriting import keep_in_error
+from .sources import insert_before_jumps
 from .statements import Flow, Statements
 from .values import SymTuple, Unsupported, Value
 
@@ -148,7 +149,7 @@ def _handler_body(handler: ast.ExceptHandler) -> list[ast.stmt]:
         return handler.body
     assign = ast.Assign([ast.Name(handler.name, ast.Store())], ast.Constant(scopes.CAUGHT_ERROR))  # type: ignore[arg-type]
     delete = ast.Delete([ast.Name(handler.name, ast.Del())])
-    return [_locate(assign, handler), *handler.body, _locate(delete, handler)]
+    return [_locate(assign, handler), *insert_before_jumps(handler.body, _locate(delete, handler)), delete]
 
 
 def _locate(new: scopes.Node, old: ast.AST) -> scopes.Node:

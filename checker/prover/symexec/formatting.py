@@ -11,7 +11,6 @@ import ast
 import logging
 import re
 import string
-from collections.abc import Mapping
 from types import FunctionType
 
 import numpy as np
@@ -64,7 +63,7 @@ class Formatting(ImplicitCalls):
             level, *args = args or [None]
             if not (isinstance(level, Term) and level.sort == smt.INT) or np.integer in sym.look_alikes:
                 raise Unsupported("the level of a logging call may be no plain int", "call debug, info or warning")
-            self.require_within(level, magnitudes.TEXT)
+            self.require_within(level, magnitudes.text_limit())
         if not args or isinstance(args[0], StarArgument) or keywords.keys() - LOGGING_KEYWORDS:
             what = f"the logging call {method} lacks its message, or has the keyword `extra`"
             raise Unsupported(what, 'write log.info("text %s", value)')
@@ -121,7 +120,7 @@ class Formatting(ImplicitCalls):
             if isinstance(value, StarArgument | Slice):
                 self.format_values([value.items if isinstance(value, StarArgument) else value.items()])
             elif isinstance(value, Term):
-                self.require_within(value, magnitudes.TEXT)
+                self.require_within(value, magnitudes.text_limit())
             elif isinstance(value, SymCollection):
                 self._format_collection(value)
             elif isinstance(value, sym.Maybe):
@@ -148,7 +147,7 @@ class Formatting(ImplicitCalls):
     def _format_record(self, record: SymTuple) -> None:
         self._run_formatters(record.kind, record)
         fields = dict(zip(field_names(record.kind), record.items, strict=False))
-        for name, function in find_field_formatters(record.kind).items():
+        for name, function in find_field_formatters(record.kind):
             self.format_values([self.call_implicitly(function, [fields[name]], f"the repr function of {name}")])
         self.format_values(list(record.items))
 
@@ -203,7 +202,7 @@ def is_plainly_formatted(items: SymCollection) -> bool:
 
 
 def _may_change_on_lookup(value: Value) -> bool:
-    """Return whether a template such as "%(key)s" would add a key to this value, or run code of the model."""
+    """Return whether a template such as "%(key)s" may add a key to this argument of a logging call."""
     if isinstance(value, sym.Maybe | StarArgument):
         return any(map(_may_change_on_lookup, components(value.value if isinstance(value, sym.Maybe) else value.items)))
-    return is_defaultdict(value) or (isinstance(value, SymTuple) and issubclass(value.kind, Mapping))
+    return is_defaultdict(value)

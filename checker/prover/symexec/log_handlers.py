@@ -31,6 +31,8 @@ def require_plain_logger(logger: logging.Logger) -> None:
         if has_other_filter or _has_own_code(part):
             what = "a filter" if has_other_filter else f"a {type(part).__name__}"
             raise Unsupported(f"logging runs code of the model in {what}", _ADVICE)
+        if _lets_errors_through(part):
+            raise Unsupported(f"logging may fail in a {type(part).__name__}", _ADVICE)
 
 
 def require_plain_named_logger(name: object) -> None:
@@ -47,6 +49,13 @@ def require_plain_output() -> None:
     """Raise Unsupported if `print` may run code of the user."""
     if _has_own_code(sys.stdout) or _has_own_code(sys.stderr):
         raise Unsupported("print runs code of the model, which has replaced sys.stdout or sys.stderr", _ADVICE)
+
+
+def _lets_errors_through(part: object) -> bool:
+    """Return whether this is a handler that does not catch its own errors: it is abstract, or must open a file."""
+    if isinstance(part, logging.FileHandler):
+        return part.stream is None
+    return isinstance(part, logging.Handler) and type(part).emit is logging.Handler.emit
 
 
 def _attributes(part: object) -> dict[str, Any]:

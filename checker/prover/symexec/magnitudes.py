@@ -39,12 +39,16 @@ class Limit(NamedTuple):
     what: str
 
 
-_MAX_DIGITS = min(sys.get_int_max_str_digits() or 4300, 4300)
 _NEVER_REACHED = 2**64  # at a billion steps per second, that takes over 500 years
-TEXT = Limit(10**_MAX_DIGITS - 1, _NEVER_REACHED, "to be formatted")
 FLOAT = Limit(2**1023, _NEVER_REACHED, "to be formatted as a float")
 LENGTH = Limit(sys.maxsize, 2**20, "for a length")
 """Even a plain counter passes this limit in the end, so the hypothesis `SMALL_LENGTHS` covers longer runs."""
+
+
+def text_limit() -> Limit:
+    """Return the limit of `str`: Python's default, or a lower one that the model has set."""
+    default = sys.int_info.default_max_str_digits
+    return Limit(10 ** min(sys.get_int_max_str_digits() or default, default) - 1, _NEVER_REACHED, "to be formatted")
 
 
 class Use(NamedTuple):

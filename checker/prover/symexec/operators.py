@@ -520,6 +520,8 @@ class Operators:
                 raise Unsupported("`in` searches an array", "write (array == value).any()")
             if sym.is_a(b := self.unwrap(b), dict, sym.Keys, sym.Mixed, *SETS):
                 require_hashable(self.to_set(a) if sym.is_a(a, set) and b.kind in SETS else a)
+            elif isinstance(b, SymTuple) and is_dict_record(b.kind):
+                require_hashable(a)
             elif sym.is_a(b, object) and sym.is_sequence(a) and len(a.items) == 2:  # dict.items() looks the key up
                 require_hashable(a.items[0])
             return smt.constant(a in b) if type(a) is type(b) is str else sym.contains(self.members(b), a)

@@ -198,7 +198,9 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
         # `for ... else`: a flag tells whether the loop has ended without `break`.
         case ast.For(target, items, body, [_, *_] as otherwise):
             yield _assignment(name, ast.Constant(True))
-            yield ast.For(target, items, _flag_breaks(body, name), [])
+            yield ast.For(
+                target, items, insert_before_jumps(body, _assignment(name, ast.Constant(False)), ast.Break), []
+            )
             yield ast.If(ast.Name(name, ast.Load()), otherwise, [])
         # `for x in items: if x not in owner: owner.append(x)` becomes one call of `extend`.
         case ast.For(
@@ -252,16 +254,16 @@ def _find_missing(known: Any, items: Any) -> Any:
     return missing
 
 
-def _flag_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:
-    """Rewrite a loop body so that each of its own `break` statements first sets the variable `name` to False."""
+def insert_before_jumps(body: list[ast.stmt], added: ast.stmt, jumps: Any = ast.Break | ast.Continue) -> list[ast.stmt]:
+    """Return a block in which the statement `added` precedes each of the `jumps` that leave the block."""
     found: list[ast.stmt] = []
     for node in body:
-        found += [_assignment(name, ast.Constant(False))] if isinstance(node, ast.Break) else []
+        found += [copy(added)] if isinstance(node, jumps) else []
         node = copy(node)
         if isinstance(node, ast.Try):
             node.handlers = [copy(handler) for handler in node.handlers]
         for owner, name_of_block in inner_blocks(node):
-            setattr(owner, name_of_block, _flag_breaks(getattr(owner, name_of_block), name))
+            setattr(owner, name_of_block, insert_before_jumps(getattr(owner, name_of_block), added, jumps))
         found.append(node)
     return found
 

@@ -11,12 +11,14 @@ symbolic collection is a union of branches, each like a comprehension: an item, 
 import ast
 import linecache
 import warnings
-from collections import Counter
+from collections import Counter, deque
 from contextlib import suppress
 from dataclasses import replace
 from functools import cmp_to_key
 from itertools import product
 from types import SimpleNamespace
+
+import numpy as np
 
 from precede.checker.prover.invariants.base.sampling import Samples
 from precede.checker.prover.invariants.network.sampling import bind_queue_heads, evaluate_steps
@@ -28,7 +30,7 @@ from precede.checker.prover.symexec.algorithm import CONTROL, DEST, ME, NUMBER, 
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.concrete import field_values, tabulate
 from precede.checker.prover.symexec.operators import Slice
-from precede.checker.prover.symexec.preconditions import components
+from precede.checker.prover.symexec.preconditions import components, forget_checked_caches
 from precede.checker.prover.symexec.queue_scans import ScanInterpreter
 from precede.checker.prover.symexec.scopes import OneShotIterator
 from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
@@ -93,9 +95,9 @@ class IntegerRecorder(ast.NodeTransformer):
 
     def record(self, value, depth=4):
         """Record the integers in `value`, down to `depth` levels of nesting, and return it unchanged."""
-        if isinstance(value, int):
+        if isinstance(value, int | np.integer):
             self.seen.add(int(value))
-        elif depth and isinstance(value, tuple | list | set | frozenset | range | dict):
+        elif depth and isinstance(value, tuple | list | set | frozenset | range | dict | deque):
             for item in value.items() if isinstance(value, dict) else value:
                 self.record(item, depth - 1)
         return value
@@ -158,6 +160,8 @@ def matches(value, actual, interpretation, assignment, typed=True):
         return bool(interpretation.evaluate(value.test, assignment)) == bool(actual)
     if isinstance(value, SymString):
         return Words(value.words).select([interpretation.evaluate(test, assignment) for test in value.tests]) == actual
+    if isinstance(value, sym.FormattedString):
+        return type(actual) is str
     if isinstance(value, Slice):
         return matches(value.items(), actual, interpretation, assignment, typed)
     if not isinstance(value, sym.SymTuple | sym.SymCollection):
@@ -205,6 +209,7 @@ def collection_matches(value, actual, interpretation, assignment, typed):
 
 def compare_function(source, random, inputs=12):
     """Count the outcomes of the function `code` on random inputs. Raises Unsupported; AssertionError on a mismatch."""
+    forget_checked_caches()
     code, run = load(source).code, ScanInterpreter("multicast", ("generated.py", 1))
     value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
     if is_lazy := isinstance(value.value if isinstance(value, sym.Maybe) else value, OneShotIterator):

@@ -1,0 +1,190 @@
+"""Code that Python runs implicitly must be shown to change nothing and to raise nothing, or the model is refused.
+
+The faults of these models begin where no test run reaches, so only the translation can catch them.
+"""
+
+import logging
+import textwrap
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from precede import prove
+from precede.checker.core.loading import load_model
+from precede.checker.prover.symexec.algorithm import translate_direct
+from precede.checker.prover.symexec.bookkeeping import ignoring_bookkeeping
+from precede.checker.prover.symexec.values import Unsupported
+from tests.common.fixtures.python_programs import function_source
+from tests.common.oracles.cpython_comparison import compare_function, load
+
+FILE = Path(__file__).parent.parent / "cases" / "prove" / "formatting.py"
+LATE_FAULTS = {
+    "ReprNotStr": "line 53: .* is changed in place in __repr__ or __str__ of Ticket.*; let it change nothing",
+    "FormattedTwice": "line 53: .* is changed in place in __repr__ or __str__ of Ticket.*; let it change nothing",
+    "AttrsRepr": r"line 76: \+ is applied to 'process ' and a number",
+    "NumpyBool": r"line 104: __bool__ returns a Boolean that may be NumPy's; write `return bool\(...\)`",
+    "HugeInt": "line 116: a number may grow too large to be formatted; leave it out",
+}
+
+
+@pytest.mark.parametrize("name", LATE_FAULTS)
+def test_a_late_fault_in_implicit_code_is_refused_with_its_line(name):
+    with ignoring_bookkeeping(), pytest.raises(Unsupported, match=LATE_FAULTS[name]):
+        translate_direct(load_model(f"{FILE}:{name}").model)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_counterexample_search")
+@pytest.mark.parametrize("name", ["Correct", *LATE_FAULTS])
+def test_only_the_model_without_a_late_fault_is_proved(name):
+    assert (prove(f"{FILE}:{name}", sends=2, seeds=1).verdict == "proved") == (name == "Correct")
+
+
+BOX = "class C:\n def __init__(self, x=0): self.x = x\n"
+GROWS = "self.x += 1; return"
+SEEN = "SEEN = []\n"
+ENUM = "import enum\nclass E(enum.Enum):\n A = 1\n"
+LOG = "import io, logging\nlog = logging.Logger('test')\nlog.addHandler(out := logging.StreamHandler(io.StringIO()))\n"
+TAG = "@dataclass(frozen=True)\nclass Tag:\n x: int\n def __repr__(self): SEEN.append(1); return 'tag'\n"
+EFFECT = "which Python calls implicitly"
+REFUSED = [
+    (f"{BOX} def __repr__(self): {GROWS} ''", "str([C()])", EFFECT),
+    (f"{BOX} def __getitem__(self, k): {GROWS} k", "C()[0]", EFFECT),
+    (f"{BOX} def __add__(self, k): {GROWS} k", "C() + 1", EFFECT),
+    (f"{BOX} def __eq__(self, other): return self.x == other.x", "C() == None", "has __eq__"),
+    (f"{BOX} def __eq__(self, other): return self.x == other.x", "None in [C()]", "has __eq__"),
+    (f"{BOX} def __eq__(self, other): return self.x == other.x", "(C(),) == (1, 2)", "has __eq__"),
+    (f"{BOX} def __bool__(self): {GROWS} True", "print(flush=C())", "is used as a number"),
+    (f"{BOX} def __bool__(self): {GROWS} True", "zip(V, strict=C())", "which has __bool__"),
+    (f"{BOX} def __bool__(self): {GROWS} True", "Step(0, name=C())", "the name of a step"),
+    (f"{LOG}{BOX} def __bool__(self): {GROWS} True", "log.info('', stack_info=C())", "which has __bool__"),
+    (f"{BOX} def __len__(self): return 2**64", "len(C())", "too large for a length"),
+    (f"{BOX} __str__ = object.__hash__", "str(C())", "no plain method"),
+    (f"{BOX} __repr__ = object.__str__", "str(C())", "no plain method"),
+    (f"{BOX}import copyreg\ncopyreg.pickle(C, print)", "C()", "copyreg"),
+    ("from functools import wraps\nRecord.__repr__ = wraps(Record.__repr__)(lambda x: 1)",
+     "str(Record(1))", "no string"),
+    ("import attrs\n@attrs.frozen(unsafe_hash=False, slots=False)\nclass C: x: int", "{C(1)}", "not by its fields"),
+    (f"{SEEN}{ENUM} def __str__(self): SEEN.append(1); return 'a'", "str(E.A)", "a global"),
+    (f"{SEEN}{ENUM} @property\n def value(self): return SEEN.pop()", "E.A.value", "attribute A"),
+    (f"{ENUM} __len__ = str.__len__", "not E.A", "attribute A"),
+    (f"{SEEN}{TAG}import enum\nclass E(enum.Enum): A = Tag(1)", "repr(E.A)", "a global"),
+    (f"{SEEN}class C:\n def __class_getitem__(cls, x): SEEN.append(1)", "def g(x: C[int]): pass", "the type"),
+    (f"{BOX} @property\n def y(self): {GROWS} int\nc = C()", "set[c.y]()", "cannot be evaluated"),
+    (f"{SEEN}{LOG}{TAG}", "try: {Tag(i): 1}[Tag(j)]\nexcept KeyError: log.exception('')", "an exception is formatted"),
+    (f"{SEEN}{TAG}", "L = []\ntry: raise ValueError(L)\nexcept ValueError as e: L.append(Tag(1)); str(e)",
+     "an exception is formatted"),
+    ("from contextlib import suppress", "L = [KeyError]\nwith suppress(L.pop(0)):\n for x in V: pass", "is changed"),
+    (f"{LOG}log.addFilter(lambda record: 1 // 0)", "log.info('')", "in a filter"),
+    (f"{SEEN}{LOG}out.addFilter(SEEN.append)", "log.info('')", "in a filter"),
+    (f"{LOG}class H(logging.Handler):\n def emit(self, record): 1 // 0\nlog.addHandler(H())", "log.info('')", "in a H"),
+    (f"{LOG}out.emit = lambda record: 1 // 0", "log.info('')", "in a StreamHandler"),
+    (f"{LOG}log.info = lambda text: 1 // 0", "log.info('')", "in a Logger"),
+    (f"{LOG}class S:\n def write(self, text): pass\nout.stream = S()", "log.info('')", "in a S"),
+    (f"{LOG}from collections import defaultdict", "log.info('%(x)s', defaultdict(int, {i: 1}))", "look up keys"),
+    (f"{LOG}log.addHandler(logging.Handler())", "log.info('')", "may fail in a Handler"),
+    (f"{LOG}log.addHandler(logging.FileHandler('no/file', delay=True))", "log.info('')", "may fail in a FileHandler"),
+    (f"{BOX}from collections.abc import Sequence\nSequence.register(C)", "match C():\n case []: pass", "is registered"),
+    ("", "[i] in {'t': t}", "is hashed"),
+    ("", "for x in (i,):\n try: {j: t}[x]\n except KeyError as e: break\n else: return\nprint(e)", "read after `del`"),
+    ("BIG = 2**64", "sorted(V, reverse=t * BIG)", "reverse"),
+    (LOG, "log.info(*D)", "lacks its message"),
+    ("", "print('\\ud800')", "surrogate"),
+    ("", "print(f'\\ud800{i}')", "surrogate"),
+    ("", "''.join('a', 'b')", "the method join"),
+    ("", "'%5%%s' % (i,)", "template of %"),
+    ("", "f'{i:99999999999999}'", "is formatted with"),
+    ("BIG = 10**400", "f'{t + BIG:.1f}'", "as a float"),
+    ("BIG = 10**5000", "str({(i, BIG)})", "too large to be formatted"),
+    ("import copy", "copy.copy({i: t}.keys())", "are copied"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("definitions", "body", "message"), REFUSED, ids=range(len(REFUSED)))
+def test_implicit_code_that_may_have_an_effect_is_refused(definitions, body, message):
+    with pytest.raises(Unsupported, match=rf"line \d+: .*{message}"):
+        compare_function(function_source(body, definitions), Random(0))
+
+
+def test_a_handler_of_a_parent_logger_is_refused(monkeypatch):
+    handler = logging.NullHandler()
+    handler.handle = lambda record: 1 // 0
+    monkeypatch.setattr(logging.getLogger("a parent"), "handlers", [handler])
+    with pytest.raises(Unsupported, match="logging runs code of the model in a NullHandler"):
+        compare_function(function_source("logging.getLogger('a parent.child')", "import logging"), Random(0))
+
+
+@pytest.mark.parametrize(("definitions", "body"), [
+    (f"{BOX} def __str__(self): return f'<{{self.x * 2}}>'\n{LOG}", "log.info('%s %d %r', C(t), i, (V, Pair(i, t)))"),
+    (f"{BOX} def __eq__(self, other): return self.x == other.x", "return C() is None, C(t) == C(i)"),
+    (f"{ENUM} def __str__(self): return self.name", "print(E.A, f'{t:.1f} {sum(V) * n:>4}', '%d%%' % t)"),
+    ("import attrs\n@attrs.define\nclass C: x: int = attrs.field(repr=str)", "repr(C(t))"),
+    (f"import numpy as np\n{BOX} def __bool__(self): return bool(self.x.all())", "return not C(np.arange(n))"),
+    ("from enum import *\nA, B, C = IntEnum('A', 'X'), StrEnum('B', 'X'), Enum('C', 'X', type=str)",
+     "print(A.X, B.X, C.X)"),
+    ("", "L = [i, t]\nreturn (lambda a=L.pop(0), b=L.pop(0): a - b)()"),
+    ("import typing", "def g(x: typing.Optional[Pair], y: list[int] | None): pass"),
+])  # fmt: skip
+def test_implicit_code_without_effects_is_translated(definitions, body):
+    assert compare_function(function_source(body, definitions), Random(0), inputs=3) == {"equal": 3}
+
+
+def test_an_error_in_a_formatter_is_an_obligation():
+    source = function_source("str(C(t))", f"{BOX} def __repr__(self):\n  assert self.x < 256\n  return ''")
+    assert compare_function(source, Random(0)).keys() == {"equal", "error predicted"}
+
+
+LOGS_A_NUMBER = """\
+import logging
+from precede.models import Model, Packet, Step
+BIG = 10**2200
+class Node:
+    def __init__(self, n):
+        self.x, self.y, self.clock, self.seen, self.history = 1, 1, [0] * n, set(), []
+class M(Model):
+    def start(self, me, n):
+        return Node(n)
+    def send(self, s, message):
+        s.clock[message.sender - 1] += 1
+        return Step(s, [Packet(message.sender, d, message, s.clock[message.sender - 1]) for d in message.dests])
+    def receive(self, s, packet):
+{}
+        return Step(s, delivered=[packet.message])
+"""
+
+
+def translate(update, logged):
+    body = textwrap.indent(f"{update}\nlogging.debug('%s', {logged})", " " * 8)
+    with ignoring_bookkeeping():
+        translate_direct(load(LOGS_A_NUMBER.format(body)).M())
+
+
+@pytest.mark.parametrize(("update", "logged"), [
+    ("s.x += s.x", "s.x"),
+    ("s.x *= 2; s.y = s.x", "s.y"),
+    ("s.x, s.y = s.y, s.x + s.y", "s.x"),
+    ("s.x = BIG; s.y = s.x", "s.x * s.y"),
+    ("s.clock[0] = sum(s.clock)", "s.clock"),
+    ("s.clock[packet.to - 1] += packet.control", "packet.control"),
+    ("s.seen.add(2 * max(s.seen, default=1))", "max(s.seen, default=0)"),
+    ("s.clock[0] *= 3; s.history.append(s.clock[0])", "s.history"),
+    ("box = [0]; s.history.append(box); box[0] = BIG * BIG", "s.history"),
+    ("s.x = max(t * t for t in (*s.clock, s.x))", "s.x"),
+])  # fmt: skip
+def test_a_number_that_may_outgrow_the_limit_of_str_is_not_formatted(update, logged):
+    with pytest.raises(Unsupported, match=r"line \d+: .*(too large to be formatted|is stored)"):
+        translate(update, logged)
+    translate(update, "packet.message")
+
+
+@pytest.mark.parametrize(("update", "logged"), [
+    ("s.x += 1; s.y += len(s.clock)", "(s.x - s.y, s.clock, packet)"),
+    ("s.clock = [max(t, packet.control) + 1 for t in s.clock]", "sum(s.clock) * len(s.clock)"),
+    ("s.x += sum(s.clock); s.history.append((s.x, packet))", "s.history"),
+    ("s.x = (s.x * 31 + packet.control) % 2**64", "s.x"),
+    ("s.x *= 2; s.y += 1", "(s.y, s.clock)"),
+    ("s.seen.add(max(s.seen, default=0) + 1)", "s.seen"),
+])  # fmt: skip
+def test_a_number_that_grows_by_additions_may_be_formatted(update, logged):
+    translate(update, logged)
