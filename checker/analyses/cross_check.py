@@ -13,7 +13,7 @@ import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -29,13 +29,15 @@ from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.render.report import STYLES, arrange_report, describe_bounds
+from precede.checker.render.report import STYLES, arrange_report, describe_bounds, fit_lines
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, iter_full_states
-from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem, PrecedeError, UsageError
+from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, EnvironmentProblem, PrecedeError, UsageError
 from precede.checker.support.files import write_text
 from precede.checker.support.formats import TLC
+from precede.checker.support.java import select_jar
+from precede.checker.support.progress import join_with_and
 from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
 from precede.checker.support.verdicts import Verdict
 from precede.checker.tlc import (
@@ -53,8 +55,10 @@ from precede.checker.tlc import (
 from precede.checker.tlc.configuration import NO_DEADLOCK_CHECK, PROPERTY_OF, format_configuration, select_invariants
 from precede.checker.tlc.custom_specs import COARSER_MARKER, use_specification
 from precede.checker.tlc.process import OnProgress
-from precede.checker.tlc.report import format_comparison, format_simulation
+from precede.checker.tlc.report import describe_unmatched, format_comparison, format_simulation
+from precede.checker.tlc.supplied_checks import examine_module
 from precede.checker.tlc.transitions import describe_precede_path, describe_tlc_path
+from precede.checker.tlc.unmatched_fields import UnmatchedFields
 
 _lock = threading.RLock()
 
@@ -64,6 +68,8 @@ class Specification(NamedTuple):
 
     problem: Problem
     modules: Mapping[str, str] | None
+    is_users: bool = False
+    """Whether the user supplied the modules, which may then use anything that TLC offers."""
 
     @contextmanager
     def active(self) -> Iterator[None]:
@@ -178,11 +184,20 @@ class CrossCheck(JobResult):
 
     @property
     def agree(self) -> bool:
-        """Whether no difference between TLC and precede was found."""
+        """Whether no difference between TLC and precede was found, and no field lacks its counterpart."""
+        return not self._differences and not self._unmatched
+
+    @property
+    def _differences(self) -> list[str]:
+        """The names of what differs."""
         if self.precede is None:
-            return self.replay[1] != "gone"
-        same_states = self.state_sets is None or self.state_sets.equal
-        return same_states and all(row.equal is not False for row in self.comparison)
+            return ["verdict"] if self.replay[1] == "gone" else []
+        rows = [row.what for row in self.comparison if row.equal is False]
+        return [*rows, "the sets of states"] if self.state_sets and self.state_sets.differ else rows
+
+    @property
+    def _unmatched(self) -> UnmatchedFields:
+        return self.state_sets.unmatched if self.state_sets else UnmatchedFields()
 
     @property
     def holds(self) -> bool:
@@ -194,11 +209,32 @@ class CrossCheck(JobResult):
 
     @property
     def exit_code(self) -> int:
-        """The exit code of `precede check`; 1 if the two disagree."""
+        """The exit code of `precede check`; 1 if the two disagree, and 3 in place of 0 if a field was not compared."""
+        if self._differences:
+            return DISAGREE
         codes = (result.exit_code for result in (self.precede, self.tlc) if result is not None)
-        return next(filter(None, codes), HOLDS) if self.agree else DISAGREE
+        return next(filter(None, codes), INCOMPLETE if self._unmatched else HOLDS)
 
     def lines(self) -> list[Text | str]:
+        """Return what limits the comparison, the results, and the conclusion unless the two agree."""
+        limits = [f"cannot be compared: {describe_unmatched(self._unmatched)}"] if self._unmatched else []
+        limits += [f"warning: {caveat}" for caveat in (self.tlc.caveats if self.tlc else ())]
+        opening = [*fit_lines(limits), Text()] if limits else []
+        closing = [] if self.agree or self.precede is None else [Text(), *fit_lines([self._conclude()])]
+        return [*opening, *self._format_results(), *closing]
+
+    def _conclude(self) -> str:
+        """Return the last line for results that do not agree."""
+        unmatched = [*self._unmatched.only_ours, *self._unmatched.only_tlc]
+        lack = f"only one side has {join_with_and(unmatched)}" if unmatched else ""
+        if self._differences:
+            cause = f"; {lack}, which can cause that" if lack else ""
+            return f"precede and TLC disagree on {join_with_and(self._differences)}{cause}"
+        if self.exit_code != INCOMPLETE:
+            return f"both find the violation, but the comparison is incomplete: {lack}"
+        return f"incomplete: {lack}; each field that changes needs a variable of the same name"
+
+    def _format_results(self) -> list[Text | str]:
         """Return TLC's counterexample if it has one; then both results side by side, or the outcome of the walks."""
         trace = None
         with suppress(PrecedeError):  # the Python model cannot take TLC's steps
@@ -206,7 +242,7 @@ class CrossCheck(JobResult):
         if trace is None or trace.violation is None:
             return list(self.text)
         verdict = f"violated: {trace.violation.property}; in runs of {describe_bounds(trace.bounds)}"
-        verdict += "" if self.agree else "; says TLC, but precede disagrees"
+        verdict += "; says TLC, but precede disagrees" if self._differences else ""
         run = counterexample_lines(trace)
         return [*arrange_report(self.text[0], [Text(verdict, STYLES["violated"])], run), *self.text[1:]]
 
@@ -229,6 +265,9 @@ class CrossCheck(JobResult):
                 "kept": sets.kept,
                 "run_precede": None if sets.run_ours is None else list(sets.run_ours),
                 "run_tlc": None if sets.run_tlc is None else list(sets.run_tlc),
+                "fields_only_precede": list(sets.unmatched.only_ours),
+                "fields_only_tlc": list(sets.unmatched.only_tlc),
+                "fields_left_out": list(sets.unmatched.left_out),
             },
             states_left_out=self.states_left_out,
             executed=outcome,
@@ -266,11 +305,14 @@ class TlcRun:
     def execute(self, dump: Path | None = None, graph: Path | None = None, judge: bool = True) -> TlcResult:
         """Run TLC, and return its result."""
         loaded = self.problem.calls.loaded
+        examine = (
+            partial(examine_module, loaded.name, jar=select_jar(self.jar)) if self.specification.is_users else None
+        )
         return run_tlc(
             loaded.name, loaded.readings, self.problem.bounds, self.problem.properties, settings=loaded.settings,
             workers=self.workers, time_limit=self.time_limit, memory=self.memory_limit, on_progress=self.on_progress,
             temporal=self.temporal, symmetry=self.symmetry, coverage=self.coverage, simulate=self.simulation,
-            dump=dump, graph=graph, judge=judge, jar=self.jar,
+            dump=dump, graph=graph, judge=judge, jar=self.jar, examine=examine,
         )  # fmt: skip
 
     def explore_all(self, dump: Path | None = None, graph: Path | None = None) -> TlcResult:
@@ -331,10 +373,12 @@ def _compare_state_sets(
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
         if written != tlc.distinct_states:
             raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
-        if not sets.equal and sets.strays_ours:  # strays are states that only one side has
+        if sets.unmatched and not sets.common:  # already the initial states differ
+            return replace(sets, run_ours=(), run_tlc=()), None
+        if sets.strays_ours:  # strays are states that only one side has
             sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.strays_ours))
         graph = dump.with_name("graph.dot")
-        if not sets.equal and sets.strays_tlc and run.explore_all(graph=graph).complete:
+        if sets.strays_tlc and run.explore_all(graph=graph).complete:
             sets = replace(sets, run_tlc=describe_tlc_path(calls, bounds, sets.strays_tlc, graph))
         return sets, None
     except KeyboardInterrupt:

@@ -248,7 +248,8 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     modules = None
     if is_supplied:
         modules = read_modules(Path(options.spec)) if options.spec else cross_check.generate_modules(problem)
-    specification, loaded = cross_check.Specification(problem, modules), problem.calls.loaded
+    specification = cross_check.Specification(problem, modules, is_users=options.spec is not None)
+    loaded = problem.calls.loaded
     with specification.active():
         require_specification(loaded.name, (), problem.scenario)
         require_expressible(loaded.name, loaded.readings, problem.bounds, loaded.settings)

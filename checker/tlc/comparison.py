@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
-from itertools import permutations
+from itertools import chain, permutations
 from pathlib import Path
 from typing import NamedTuple
 
@@ -18,8 +18,9 @@ from precede.checker.render.report import explain_incomplete
 from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.verdicts import Verdict
-from .mapping import TlaState, map_state
+from .mapping import TlaState, get_state_mapping, map_state
 from .result import TlcResult
+from .unmatched_fields import DroppedFields, UnmatchedFields, find_unmatched_paths
 from .values import Function, Process, TlaParseError, Value, format_value, function, parse_state
 
 MAX_EXAMPLES = 3
@@ -57,11 +58,17 @@ class StateSetComparison:
     run_ours: tuple[str, ...] | None = None
     """A shortest run to a state that only precede reaches, one string for each step; None if not searched."""
     run_tlc: tuple[str, ...] | None = None
+    unmatched: UnmatchedFields = field(default_factory=UnmatchedFields)
+
+    @property
+    def differ(self) -> bool:
+        """Whether the sets differ in what was compared, or TLC stored several states of an orbit."""
+        return bool(self.only_ours or self.only_tlc) or self.orbits != self.kept
 
     @property
     def equal(self) -> bool:
-        """Whether the sets are equal, and TLC stored only one state of each orbit."""
-        return not self.only_ours and not self.only_tlc and self.orbits == self.kept
+        """Whether the sets do not differ, and each field that matters was compared."""
+        return not self.differ and not self.unmatched
 
 
 def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]:
@@ -112,7 +119,20 @@ def _shortest_violations(result: Result) -> tuple[int | None, list[str]]:
 
 def compare_states(model: str, ours: Iterable[FullState], dump: Path, channel: str = "unordered") -> StateSetComparison:
     """Compare precede's states, mapped to TLA+ values, with the states in TLC's dump file, as sets."""
-    return compare_state_sets((map_state(model, state, channel) for state in ours), read_dump(dump))
+    return _map_and_compare(model, ours, channel, read_dump(dump))
+
+
+def _map_and_compare(
+    model: str, ours: Iterable[FullState], channel: str, tlc_states: Iterable[TlaState],
+    orbits: tuple[int | None, int | None] = (None, None),
+) -> StateSetComparison:  # fmt: skip
+    """Compare the sets, and add the fields of the Python state that the mapping drops."""
+    dropped = DroppedFields(get_state_mapping(model))
+    sets = compare_state_sets((map_state(model, state, channel) for state in dropped.watch(ours)), tlc_states, orbits)
+    changing = tuple(name for name, changes in dropped.changes.items() if changes)
+    left_out = tuple(name for name in dropped.changes if name not in changing)
+    unmatched = UnmatchedFields(changing + sets.unmatched.only_ours, sets.unmatched.only_tlc, left_out)
+    return replace(sets, unmatched=unmatched)
 
 
 def compare_state_sets(
@@ -127,6 +147,9 @@ def compare_state_sets(
         else:
             extra.add(state)
     orbit_count, kept = orbits
+    unmatched = UnmatchedFields()
+    if missing or extra:
+        unmatched = find_unmatched_paths(map(dict, mapped), map(dict, chain(mapped - missing, extra)))
     return StateSetComparison(
         common=len(mapped) - len(missing),
         only_ours=len(missing),
@@ -137,6 +160,7 @@ def compare_state_sets(
         kept=kept,
         strays_ours=frozenset(missing),
         strays_tlc=frozenset(extra),
+        unmatched=unmatched,
     )
 
 
@@ -209,4 +233,4 @@ def compare_orbits(model: str, ours: Iterable[FullState], dump: Path, channel: s
         stored += 1
         orbits.add(frozenset(freeze_state(named) for named in iter_permutations(tla_state)))
     permuted: Iterator[TlaState] = (dict(tla_state) for orbit in orbits for tla_state in orbit)
-    return compare_state_sets((map_state(model, state, channel) for state in ours), permuted, (len(orbits), stored))
+    return _map_and_compare(model, ours, channel, permuted, (len(orbits), stored))

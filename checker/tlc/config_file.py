@@ -94,7 +94,20 @@ class ConfigFile:
 
     def list_overrides(self) -> dict[str, str]:
         """Return B for each A of the settings `A <- B` and `A <- [Module] B`."""
-        return dict(re.findall(r"(\w+) <- (?:\[ \w+ \] )?(\w+)", " ".join(self.names("CONSTANT"))))
+        return {name: replacement for name, _, replacement in self.list_scoped_overrides()}
+
+    def list_scoped_overrides(self) -> list[tuple[str, str, str]]:
+        """Return (A, Module, B) for each setting `A <- [Module] B`; the module is empty for `A <- B`."""
+        return re.findall(r"(\w+) <- (?:\[ (\w+) \] )?(\w+)", " ".join(self.names("CONSTANT")))
+
+    def list_values(self) -> dict[str, str]:
+        """Return the text of the value for each A of the settings `A = value`."""
+        words = list(self.names("CONSTANT"))
+        return {
+            name: " ".join(words[index + 2 : _find_end(words, index + 2) + 1])
+            for index, name in enumerate(words[:-2])
+            if words[index + 1] == "="
+        }
 
     def find_unreadable(self) -> tuple[int, str] | None:
         """Return the line and the cause of the first lexical error, which TLC silently takes for the file's end."""

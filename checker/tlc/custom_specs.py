@@ -68,22 +68,25 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
     """
     model, name = loaded.name, next(iter(modules))
     variables = {variable for text in modules.values() for variable in _find_declared_names(VARIABLES_CLAUSE, text)}
+    own = variables - {"past", "network", "held", "events"}
 
     def map_variables(state: Any) -> TlaState:
-        parts = get_fields(state) or {"state": state}
-        own = variables - {"past", "network", "held", "events"}
         return {
             variable: map_value(value)
-            for field, value in parts.items()
+            for field, value in _split_state(state).items()
             for variable in (field, variable_name(field))
             if variable in own
         }
+
+    def select_unmatched(state: Any) -> dict[str, Any]:
+        parts = _split_state(state)
+        return {field: value for field, value in parts.items() if own.isdisjoint((field, variable_name(field)))}
 
     tables: list[Any] = [tla_specs.SPEC_MODULES, tla_specs.CUSTOM_SOURCES, tla_specs.CUSTOM_CLASSES, STATE_MAPPINGS]
     before = [dict(table) for table in tables]
     try:
         if model not in tla_specs.SPEC_MODULES or GENERATED_MARKER in modules[name]:
-            STATE_MAPPINGS[model] = StateMapping(map_variables)
+            STATE_MAPPINGS[model] = StateMapping(map_variables, unmatched=select_unmatched)
         tla_specs.SPEC_MODULES[model], tla_specs.CUSTOM_CLASSES[model] = name, type(loaded.model)
         tla_specs.CUSTOM_SOURCES.update(modules)
         _clear_caches()
@@ -99,6 +102,10 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
             table.clear()
             table.update(old)
         _clear_caches()
+
+
+def _split_state(state: Any) -> dict[str, Any]:
+    return get_fields(state) or {"state": state}
 
 
 def _clear_caches() -> None:

@@ -10,11 +10,12 @@ from rich.text import Text
 from precede.checker.core.result import Detail, Result
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.render.report import STYLES, describe_bounds, fit_lines, format_readings, format_table
-from precede.checker.support.progress import counted
+from precede.checker.support.progress import counted, join_with_and
 from precede.checker.support.verdicts import Verdict
 from .comparison import StateSetComparison, compare_results
 from .output import ActionCount
 from .result import TlcResult
+from .unmatched_fields import UnmatchedFields
 from .values import format_value
 
 
@@ -97,6 +98,7 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
     rows = [["", "precede", "TLC", ""]]
     for row in compare_results(ours, tlc):
         agreement = {True: "equal", False: "different", None: "not comparable"}[row.equal]
+        agreement += ", but see the warning" if row.what == "verdict" and tlc.caveats else ""
         rows.append([row.what, _format_cell(row.ours), _format_cell(row.tlc), agreement])
     rows.append(["seconds", f"{ours.seconds:.2f}", f"{tlc.seconds:.2f}", "with Java's start"])
     workers = counted(tlc.workers, "worker")
@@ -118,11 +120,18 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
 
 def format_state_sets(sets: StateSetComparison) -> list[Text]:
     """Format the comparison of the two state sets, with the first few states that are in only one."""
-    verdict = "the same states, one by one" if sets.equal else "the sets of states differ"
+    unmatched = sets.unmatched
+    verdict = "the sets of states differ" if sets.differ else "the same states, one by one"
+    if unmatched and not sets.differ:
+        verdict = f"compared without {join_with_and(unmatched.only_ours)}"
     counts = f"{sets.common:,} in both, {sets.only_ours:,} only in precede, {sets.only_tlc:,} only in TLC"
     if sets.orbits is not None:
         counts += f"; up to the names of processes {sets.orbits:,}, and TLC kept {sets.kept:,}"
     lines = [Text(f"{verdict}: {counts}")]
+    if unmatched.left_out:
+        lines[:0] = fit_lines([f"left out, as constant or implied by the rest: {', '.join(unmatched.left_out)}"])
+    if unmatched and not sets.common:  # every state differs in the unmatched fields, so examples show nothing more
+        return lines
     for owner, examples in (("precede", sets.examples_ours), ("TLC", sets.examples_tlc)):
         for state in examples:
             lines.append(Text(f"only in {owner}:"))
@@ -134,6 +143,19 @@ def format_state_sets(sets: StateSetComparison) -> list[Text]:
             if not steps:
                 lines.append(Text("  no step: it is the initial state"))
     return lines
+
+
+def describe_unmatched(unmatched: UnmatchedFields) -> str:
+    """Return a clause that names each field and variable without a counterpart."""
+    ours = [
+        f"the field {path} of the Python model has no {'counterpart' if '.' in path else 'variable'} in TLA+"
+        for path in unmatched.only_ours
+    ]
+    theirs = [
+        f"the {'field' if '.' in path else 'variable'} {path} of the specification has no field in Python"
+        for path in unmatched.only_tlc
+    ]
+    return "; ".join([*ours, *theirs])
 
 
 def _format_cell(value: str | int | None) -> str:

@@ -22,6 +22,13 @@ class Simulation(NamedTuple):
     seed: int = 0
 
 
+class Findings(NamedTuple):
+    """Why a search that ends is `incomplete`, or None; and a clause for each defect of TLC that it may meet."""
+
+    incomplete: str | None = None
+    caveats: tuple[str, ...] = ()
+
+
 @dataclass(frozen=True)
 class TlcResult:
     """The outcome of one run of TLC.
@@ -58,6 +65,8 @@ class TlcResult:
     """Whether the verdict is incomplete because the runs, although fully explored, exercised no property."""
     is_coarser: bool = False
     """Whether states that differ in Python, by the order of a dict or by an alias, may be one state for TLC."""
+    caveats: tuple[str, ...] = ()
+    """A clause for each known defect of this TLC that a user's module may meet."""
 
     @property
     def complete(self) -> bool:
@@ -96,6 +105,7 @@ class TlcResult:
             "workers": self.workers,
             "complete": self.complete,
             "stopped": self.stopped,
+            "caveats": list(self.caveats),
             "model": self.model,
             "readings": self.readings,
             "bounds": self.bounds.as_json(),

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import shutil
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -29,7 +29,7 @@ from .configuration import (
 )
 from .output import TlcOutput, sum_action_counts
 from .process import OnProgress, TlcProcess, diagnose_incomplete
-from .result import LIVENESS_FORMULA, Simulation, TlcResult
+from .result import LIVENESS_FORMULA, Findings, Simulation, TlcResult
 
 MEGABYTE = 2**20
 GRAPH_OPTIONS = ("-dump", "dot,actionlabels", "graph.dot")
@@ -56,6 +56,7 @@ def run_tlc(
     simulate: Simulation | None = None,
     judge: bool = True,
     jar: str | Path | None = None,
+    examine: Callable[[str], Findings] | None = None,
 ) -> TlcResult:
     """Check the specification of a built-in model with TLC.
 
@@ -65,7 +66,8 @@ def run_tlc(
     formulas of CausalWorkload to check; old versions of TLC, like the bundled one, then use one worker, because they
     can miss violations with more. `symmetry` switches on symmetry reduction, and `coverage` counts the steps of each
     action. `simulate` takes random walks, whose result is incomplete unless they find a violation. With `judge` false,
-    TLC checks no invariant, not even TypeOK, and so explores the whole bound. `jar` selects the TLC.
+    TLC checks no invariant, not even TypeOK, and so explores the whole bound. `jar` selects the TLC. `examine` gets
+    the configuration after a search that ended, and says what else limits its verdict.
 
     Raises UsageError (no specification for this model, readings and bounds), EnvironmentProblem (Java or the jar is
     missing, TLC crashed, unreadable output), and SpecificationError, ConfigurationError or ModelError (TLC rejected the
@@ -99,6 +101,10 @@ def run_tlc(
     output = child.output
     violated = identify_violated_formula(output, temporal)
     verdict, stopped = _decide(child, violated, simulate)
+    judges_nothing = verdict is Verdict.INCOMPLETE and child.finished and simulate is None
+    findings = examine(cfg) if examine and child.finished and simulate is None else Findings()
+    if findings.incomplete and not violated:
+        verdict, stopped, judges_nothing = Verdict.INCOMPLETE, findings.incomplete, False
     counts_steps = LIVENESS_FORMULA not in temporal
     actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
     return TlcResult(
@@ -122,7 +128,8 @@ def run_tlc(
         symmetry=symmetry,
         simulation=simulate,
         coverage=actions if coverage else None,
-        judges_nothing=verdict is Verdict.INCOMPLETE and child.finished and simulate is None,
+        judges_nothing=judges_nothing,
+        caveats=findings.caveats,
     )
 
 

@@ -63,6 +63,10 @@ class SpecResult(JobResult):
     """For each formula, the states or steps on which it could have failed; counted only after a complete search."""
     scopes: Mapping[str, str] = field(default_factory=dict)
     """A remark for each property with a state predicate, on where that was checked."""
+    view: str | None = None
+    symmetry: str | None = None
+    caveats: tuple[str, ...] = ()
+    """The clauses that qualify the verdict, such as an assumption about the VIEW."""
 
     @property
     def verdict(self) -> Verdict:
@@ -93,7 +97,8 @@ class SpecResult(JobResult):
 
     def lines(self) -> list[Text]:
         """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
-        verdict = Text.assemble((self.verdict, STYLES.get(self.verdict, "bold red")), f": {printable(self._summary())}")
+        summary = printable("; ".join([self._summary(), *self.caveats]))
+        verdict = Text.assemble((self.verdict, STYLES.get(self.verdict, "bold red")), f": {summary}")
         lines = [verdict] if self.verdict is Verdict.ERROR else fit_lines([verdict])
         lines += fit_lines([printable(self._describe_search())])
         if self.trace is not None:
@@ -154,6 +159,9 @@ class SpecResult(JobResult):
             invariants=list(self.invariants),
             properties=list(self.properties),
             constraints=list(self.constraints),
+            view=self.view,
+            symmetry=self.symmetry,
+            caveats=list(self.caveats),
             checks_deadlock=self.checks_deadlock,
             simulation=self.simulation and self.simulation._asdict(),
             verdict=self.verdict,

@@ -1,6 +1,7 @@
 """Runs TLC on any specification, and turns its output into a result whose verdict can be trusted.
 
-A violation is confirmed by `spec_recheck`, and "no error" needs the evidence of `spec_evidence`.
+A violation is confirmed by `spec_recheck`, and "no error" needs the evidence of `spec_evidence`. It also must not rest
+on `nondeterminism`, on unsafe `reductions`, or on the `known_defects` of TLC.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import re
 import sys
 import tempfile
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 from precede.checker.support.errors import (
@@ -20,12 +22,17 @@ from precede.checker.support.errors import (
     UsageError,
 )
 from precede.checker.support.java import HOW_TO_UPDATE
-from precede.checker.support.progress import Progress, ProgressLine, format_bytes
+from precede.checker.support.progress import Progress, ProgressLine, format_bytes, join_with_and
 from . import pluscal, spec_errors
+from .checked_formulas import REDUCTIONS, CheckedFormulas
+from .config_file import ConfigFile
+from .known_defects import find_defects, repair_defects
 from .messages import require_usable_hints
 from .missing_constants import explain_missing_constants, list_missing_constants
+from .nondeterminism import explain_nondeterminism
 from .output import ASSUMPTION_FALSE, TlcOutput, sum_action_counts
 from .process import PARSE_ERROR, OnProgress, TlcProcess, diagnose_incomplete, raise_crash_error
+from .reductions import Doubt, find_doubts
 from .spec_evidence import Evidence, collect_evidence
 from .spec_recheck import confirm_violation, find_violated_property, repeat_for_assertion
 from .spec_result import SpecResult
@@ -44,7 +51,7 @@ FIRST_LOG_SECONDS = 15
 MAX_LOG_INTERVAL = 60
 MIN_RECHECK_SECONDS = 20
 RECHECK_FACTOR = 5
-"""A search without the VIEW may take this many times as long as the one with it."""
+"""A second search, such as one without the VIEW, may take this many times as long as the first."""
 
 
 def run_specification(run: SpecRun, on_progress: OnProgress | None = None) -> SpecResult:
@@ -93,6 +100,9 @@ class _Session:
             workspace, self.config, self.setup.checks_deadlock, may_simulate=True, may_count_coverage=True
         )
         self.evidence = Evidence()
+        self.reductions = {keyword: name for keyword in REDUCTIONS for name in self.config.names(keyword)}
+        self.caveats: list[str] = []
+        self.defect_warning: str | None = None
         self.warnings += self.setup.warnings
         if self.tools.count_workers(self.config) < run.workers:
             self.warnings.append("one worker was used, since this TLC can miss violations of liveness with more")
@@ -104,6 +114,8 @@ class _Session:
         """Run TLC, and return its result."""
         process = self.tools.run_tlc(self.search)
         failure = self._find_failure(process)
+        if repaired := self._repeat_without_defects(process):
+            process, failure = repaired, self._find_failure(repaired)
         if failure and self._may_be_due_to_symmetry(failure, process.output):
             process = self._repeat_without_symmetry()
             failure = self._find_failure(process)
@@ -111,7 +123,79 @@ class _Session:
             process = self._repeat_without_view() or process
             failure = self._find_failure(process)
         if failure is None:
-            return self._build_result(process, stopped=self._find_stop_reason(process))
+            return self._conclude_without_failure(process)
+        return self._conclude_with_failure(process, failure)
+
+    @cached_property
+    def formulas(self) -> CheckedFormulas | None:
+        """What TLC checks; None if its parser does not export the syntax tree."""
+        tree = parse_module(self.tools, self.workspace, self.workspace.root)
+        return None if tree is None else CheckedFormulas(tree, self.config, self.workspace.locate)
+
+    @property
+    def _patience(self) -> float:
+        """The seconds after which a second search is given up."""
+        return max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * self.tools.seconds)
+
+    def _repeat_without_defects(self, first: TlcProcess) -> TlcProcess | None:
+        """If the specification may meet a defect of this TLC, return a search of a rewritten copy; else None."""
+        may_meet_one = self.workspace.mentions(r"(?<!\|)->|→|\bEXCEPT\b")  # saves a run of the parser
+        if not may_meet_one or not (first.finished or first.output.kind or first.output.errors) or self.tools.stopped:
+            return None
+        occurrences = find_defects(self.tools, self.workspace, self.formulas) if self.formulas else []
+        if not occurrences:
+            return None
+        warning = "; ".join(occurrence.describe() for occurrence in occurrences)
+        search = replace(self.search, workspace=self.workspace.copy())
+        if repair_defects(search.workspace, occurrences):
+            process = self.tools.run_tlc(search, patience=self._patience)
+            if process.finished or process.output.kind or ASSUMPTION_FALSE in process.output.codes:
+                self.workspace.modules = search.workspace.modules
+                del self.formulas
+                self.caveats.append(f"in a copy that was rewritten because {warning}")
+                return process
+        self.defect_warning = warning
+        return None
+
+    def _conclude_without_failure(self, process: TlcProcess) -> SpecResult:
+        """Return "holds" with its caveats, "incomplete", or a failure that a VIEW or SYMMETRY has hidden."""
+        if (stopped := self._find_stop_reason(process)) or self.formulas is None:
+            return self._build_result(process, stopped=stopped)
+        doubts = find_doubts(self.formulas, process.output.distinct or 0) if self.config.has_behaviours else []
+        second = self._repeat_without(doubts) if doubts else None
+        if second and (failure := self._find_failure(second)):
+            for keyword, _ in doubts:
+                self.config.replace(keyword)
+            hiding = join_with_and([f"{keyword} {self.reductions[keyword]}" for keyword, _ in doubts])
+            self.caveats.append(f"in a second search without {hiding}, with which TLC finds no error")
+            self.warnings += self._describe_flaws(doubts)
+            return self._conclude_with_failure(second, failure)
+        confirmed = [doubt.keyword for doubt in doubts] if second and second.finished else []
+        for keyword, name in self.reductions.items():
+            self.caveats.append(
+                f"with {keyword} {name} and also without it"
+                if keyword in confirmed
+                else f"assuming that {keyword} {name} merges only equivalent states"
+            )
+        if overridden := self.formulas.list_overridden_definitions():
+            self.caveats.append(f"with {join_with_and(overridden)} overridden by the configuration")
+        flaws = [] if confirmed else self._describe_flaws(doubts)
+        unsafe = f"{flaws[0]}, and a search without it did not finish" if flaws else None
+        return self._build_result(process, stopped=self.tools.stopped or unsafe)
+
+    def _repeat_without(self, doubts: list[Doubt]) -> TlcProcess:
+        search = replace(self.search, workspace=self.workspace.copy(), config=ConfigFile(self.config.text))
+        for keyword, _ in doubts:
+            search.config.replace(keyword)
+        return self.tools.run_tlc(search, patience=self._patience)
+
+    def _describe_flaws(self, doubts: list[Doubt]) -> list[str]:
+        return [f"{keyword} {self.reductions[keyword]} {flaw}" for keyword, flaw in doubts if flaw]
+
+    def _conclude_with_failure(self, process: TlcProcess, failure: Failure) -> SpecResult:
+        """Return the result for a failure, after the checks that its kind needs."""
+        if self.defect_warning:
+            self.caveats.append(f"but {self.defect_warning}")
         if not self._needs_confirmation(failure):
             return self._build_result(process, failure, self._build_trace(process, failure))
         confirmed = confirm_violation(self.tools, self.search, process.output)
@@ -138,6 +222,7 @@ class _Session:
             "this is the result of a second search without SYMMETRY"
         )
         self.config.replace("SYMMETRY")
+        del self.reductions["SYMMETRY"]
         return self.tools.run_tlc(replace(self.search, workspace=self.workspace.copy()))
 
     def _repeat_without_view(self) -> TlcProcess | None:
@@ -145,9 +230,7 @@ class _Session:
 
         A view often hides a counter that grows without bound, so this search may never end, and is given up in time.
         """
-        search = self.search.copy()
-        search.config.replace("VIEW")
-        process = self.tools.run_tlc(search, patience=max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * self.tools.seconds))
+        process = self._repeat_without([Doubt("VIEW")])
         if not process.finished:
             self.warnings.append(
                 "the loop may close only in the VIEW, and a search without the VIEW did not finish; "
@@ -159,6 +242,7 @@ class _Session:
             "this is the result of a second search without the VIEW"
         )
         self.config.replace("VIEW")
+        del self.reductions["VIEW"]
         return process
 
     def _needs_confirmation(self, failure: Failure) -> bool:
@@ -188,6 +272,9 @@ class _Session:
             invariants=tuple(map(as_typed, config.names("INVARIANT"))),
             properties=tuple(map(as_typed, config.names("PROPERTY"))),
             constraints=config.constraints,
+            view=next(iter(self.setup.original.names("VIEW")), None),
+            symmetry=next(iter(self.setup.original.names("SYMMETRY")), None),
+            caveats=tuple(self.caveats),
             checks_deadlock=self.search.checks_deadlock,
             has_behaviours=config.has_behaviours,
             simulation=run.simulation,
@@ -217,13 +304,7 @@ class _Session:
             if code not in ignored
         ]
         warnings += [divergence.warning for divergence in self.divergences]
-        if failure is None:
-            warnings += [
-                f"{keyword} {name} merges states; TLC does not check that this hides nothing"
-                for keyword in ("VIEW", "SYMMETRY")
-                for name in self.config.names(keyword)
-            ]
-        elif failure.kind == "deadlock":
+        if failure is not None and failure.kind == "deadlock":
             warnings.append("if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE")
         if jar.is_old:
             warnings.append(f"this TLC is from {jar.built} and has known wrong answers; {HOW_TO_UPDATE}")
@@ -282,10 +363,13 @@ class _Session:
         # Fairness has no effect on invariants and deadlock.
         if any(not divergence.is_only_fairness or self.config.names("PROPERTY") for divergence in self.divergences):
             return "TLC checked a translation that differs from the PlusCal algorithm"
-        tree = parse_module(self.tools, self.workspace, self.workspace.root)
-        if tree is None:
+        if self.formulas is None:
             return "TLC found no error, but its parser did not export the formulas, so it is unknown what was checked"
-        self.evidence = collect_evidence(self.tools, self.search, output, tree)
+        if nondeterminism := explain_nondeterminism(self.formulas):
+            return nondeterminism
+        if self.defect_warning:
+            return f"{self.defect_warning}, and a search that avoids this failed; {HOW_TO_UPDATE}"
+        self.evidence = collect_evidence(self.tools, self.search, output, self.formulas.tree)
         return self.tools.stopped or self.evidence.explain_lack()
 
     def _build_trace(self, process: TlcProcess, failure: Failure) -> TlaTrace | None:

@@ -14,7 +14,7 @@ from precede.checker.support.java import HOW_TO_UPDATE, Jar
 from .config_file import KEYWORDS, ConfigFile
 from .messages import NO_MESSAGES
 from .result import Simulation
-from .tla_trace import MessageHints
+from .tla_trace import NO_HINTS, MessageHints
 from .values import NAME
 from .workspace import MAX_MODULE_BYTES, Workspace
 
@@ -30,19 +30,19 @@ class SpecRun:
     `SpecOptions`."""
 
     spec: Path
-    config: Path | None
-    constants: Sequence[str]
-    invariants: Sequence[str]
-    properties: Sequence[str]
-    deadlock: bool | None
-    libraries: Sequence[Path]
     jar: Jar
-    workers: int
-    coverage: bool
-    simulation: Simulation | None
-    time_limit: float | None
-    memory_limit: int | None
-    hints: MessageHints
+    config: Path | None = None
+    constants: Sequence[str] = ()
+    invariants: Sequence[str] = ()
+    properties: Sequence[str] = ()
+    deadlock: bool | None = None
+    libraries: Sequence[Path] = ()
+    workers: int = 1
+    coverage: bool = False
+    simulation: Simulation | None = None
+    time_limit: float | None = None
+    memory_limit: int | None = None
+    hints: MessageHints = NO_HINTS
 
 
 class SpecSetup:

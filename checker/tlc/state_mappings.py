@@ -82,13 +82,15 @@ class StateMapping:
 
     `variables` maps a model state to the variables of one process. `control` and `signal` map the control information
     of a packet and of a signal, given the number of processes. `actions` has the specification's names for actions that
-    it does not call Send, Receive, ReceiveSignal, Internal and Joint.
+    it does not call Send, Receive, ReceiveSignal, Internal and Joint. `unmatched` is for a mapping by name: it returns
+    the fields of a model state for which the specification has no variable.
     """
 
     variables: Callable[[Any], TlaState] = map_fields
     control: Callable[[Any, int], Value] = map_control
     signal: Callable[[Any, int], Value] = map_control
     actions: dict[str, str] = field(default_factory=dict)
+    unmatched: Callable[[Any], dict[str, Any]] | None = None
 
 
 def map_message(message: Message) -> Function:

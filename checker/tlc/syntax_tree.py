@@ -51,8 +51,8 @@ class SyntaxTree:
 
     def __init__(self, document: Node) -> None:
         self._symbols = {entry.findtext("UID"): entry[-1] for entry in document.iterfind("context/entry")}
-        modules = {name_of(symbol): symbol for symbol in self._symbols.values() if symbol.tag == "ModuleNode"}
-        visible = self.follow_all(modules[document.findtext("RootModule", "")], "*[UID]")
+        self.modules = {name_of(symbol): symbol for symbol in self._symbols.values() if symbol.tag == "ModuleNode"}
+        visible = self.follow_all(self.modules[document.findtext("RootModule", "")], "*[UID]")
         self.symbols = {name_of(symbol): symbol for symbol in visible}
         self.definitions = {name: symbol for name, symbol in self.symbols.items() if symbol.tag == DEFINITION}
         self.variables = [name for name, symbol in self.symbols.items() if is_variable(symbol)]
@@ -74,6 +74,16 @@ class SyntaxTree:
         """Return the name of the built-in operator that a node applies, such as "[]" or "$ConjList"; or ""."""
         operator = self.operator_of(node)
         return name_of(operator) if operator is not None and operator.tag == "BuiltInKind" else ""
+
+    def iter_definitions(self) -> Iterator[Node]:
+        """Yield the definitions of all modules."""
+        return (symbol for symbol in self._symbols.values() if symbol.tag == DEFINITION)
+
+    def iter_substitutions(self) -> Iterator[tuple[Node, Node]]:
+        """Yield each constant or variable of an instantiated module, with the expression that stands for it."""
+        for definition in self.iter_definitions():
+            for declared, value in definition.iterfind(".//SubstInNode/substs/Subst"):
+                yield self.follow(declared), value
 
     def iter_dependencies(self, node: Node) -> Iterator[Node]:
         """Yield each symbol that a node uses, directly or through definitions, once."""
@@ -138,6 +148,7 @@ def rewrite_nodes(workspace: Workspace, edits: Iterable[tuple[Node, str]]) -> bo
     """Replace the text of each node by a template, in which {} is the old text. Return False if one is in a jar.
 
     The old text and what follows it keep their columns, on which the meaning of bulleted lists depends.
+    Each template adds two line breaks, which `Workspace.locate` takes into account.
     """
     templates = {span_of(node): template for node, template in edits}
     if any(span.module not in workspace.modules for span in templates):
@@ -150,4 +161,5 @@ def rewrite_nodes(workspace: Workspace, edits: Iterable[tuple[Node, str]]) -> bo
         whole = "\n".join(lines)
         old = "\n" + " " * (span.column - 1) + whole[len(before) : len(whole) - len(after)]
         module.text = before + templates[span].format(old) + "\n" + " " * span.last_column + after
+        module.breaks += [span.last_line, span.line]
     return True

@@ -56,7 +56,8 @@ class Module:
     """A module: the user's file, and the text that TLC gets.
 
     `translation` is the range of lines that the PlusCal translator wrote, and `shift` how far it moved the lines after
-    them. `added` names the option behind each line that precede added.
+    them. `added` names the option behind each line that precede added. `breaks` are the lines that precede split in
+    two, in that order.
     """
 
     path: Path
@@ -64,6 +65,13 @@ class Module:
     translation: range = range(0)
     shift: int = 0
     added: dict[int, str] = field(default_factory=dict)
+    breaks: list[int] = field(default_factory=list)
+
+    def undo_breaks(self, line: int) -> int:
+        """Return the number that a line of the text had before any was split."""
+        for split in reversed(self.breaks):
+            line -= line > split
+        return line
 
     @property
     def code(self) -> str:
@@ -172,7 +180,7 @@ class Workspace:
         root = self.modules[self.root]
         end = len(root.code)
         last_line = root.text.count("\n", 0, end) + 1
-        root.added[last_line + 1] = option
+        root.added[root.undo_breaks(last_line) + 1] = option
         root.text = f"{root.text[:end]}\n{' '.join(definition.splitlines())}\n{root.text[end:]}"
 
     def locate(self, module: str, line: int | None = None) -> str:
@@ -182,6 +190,7 @@ class Workspace:
         own = self.modules[module]
         if line is None:
             return str(own.path)
+        line = own.undo_breaks(line)
         if option := own.added.get(line) or own.added.get(line - 1):  # an unfinished one fails on the next line
             return option
         if line in own.translation:

@@ -18,7 +18,8 @@ TLC = Format(
     {
         "agree": (
             bool,
-            "whether all figures that can be compared are equal, and the sets of states if they were compared",
+            "whether all figures that can be compared are equal, and the sets of states if they were compared; "
+            "false if a field or variable has no counterpart",
         ),
         **TLC_COMPARISON_FIELDS,
         "state_sets": (
@@ -38,6 +39,15 @@ TLC = Format(
             Added[list[str] | None],
             "the same for a state that only TLC found; steps that the Python model cannot take are names of actions",
         ),
+        "state_sets.fields_only_precede": (
+            Added[list[str]],
+            "the fields of the Python state or of its packets that the specification lacks, as paths with dots",
+        ),
+        "state_sets.fields_only_tlc": (Added[list[str]], "the variables and their fields that the Python model lacks"),
+        "state_sets.fields_left_out": (
+            Added[list[str]],
+            "the fields that need no variable: they never change, or a built-in specification omits them on purpose",
+        ),
         "states_left_out": (
             Added[str | None],
             "why the sets of states were not compared though it was asked for; null otherwise",
@@ -55,6 +65,7 @@ TLC = Format(
         "tlc.workers": (int, "its worker threads"),
         "tlc.complete": (bool, "whether the whole bound was explored"),
         "tlc.stopped": (str | None, "what stopped it, or null"),
+        "tlc.caveats": (Added[list[str]], "the known defects of this TLC that a module given with --spec may meet"),
         "tlc.model": (str, "the model"),
         "tlc.readings": (dict[str, str], "the letter of every reading of the model"),
         **nest_fields("tlc", BOUNDS_FIELDS),
@@ -112,6 +123,12 @@ TLC_SPEC = Format(
         "invariants": (list[str], "the invariants that were checked"),
         "properties": (list[str], "the temporal properties that were checked"),
         "constraints": (list[str], "the state and action constraints that bound the search"),
+        "view": (Added[str | None], "the VIEW of the configuration, or null"),
+        "symmetry": (Added[str | None], "the SYMMETRY of the configuration, or null"),
+        "caveats": (
+            Added[list[str]],
+            "the clauses that qualify the verdict: on VIEW, SYMMETRY, overridden definitions and defects of TLC",
+        ),
         "checks_deadlock": (bool, "whether a state without a successor is a violation"),
         "simulation": (dict | None, "the random walks instead of a search of everything, or null"),
         "simulation.walks": (int, "how many"),

@@ -1,0 +1,94 @@
+"""Finds operators whose value TLC does not compute from the state: random draws, clocks, and its own counters.
+
+TLC evaluates such an operator once where it has many possible values, so a search that ends has not seen all runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from .checked_formulas import BEHAVIOUR, PROPERTIES, CheckedFormulas
+from .syntax_tree import Node, operands_of, span_of
+
+RANDOM = "draws at random, so TLC tried only some of its values; to try all, write \\E x \\in S, or `with` in PlusCal"
+CLOCK = "reads the clock, so another run of TLC may explore other states"
+SEARCH = "depends on the course of TLC's search and not on the state alone, so runs may be missing"
+EXTERNAL = "takes its value from outside TLC, so another run may explore other states"
+
+GET, SET = ("TLC", "TLCGet"), ("TLC", "TLCSet")
+EFFECTS = {
+    ("TLC", "RandomElement"): RANDOM,
+    ("TLC", "JavaTime"): CLOCK,
+    **{("Randomization", name): RANDOM for name in ("RandomSubset", "RandomSetOfSubsets", "RandomSubsetSet")},
+    ("Randomization", "TestRandomSetOfSubsets"): RANDOM,
+    **{("TLCExt", name): SEARCH for name in ("TLCGetOrDefault", "TLCGetAndSet", "Trace")},
+    ("TLCExt", "PickSuccessor"): EXTERNAL,
+    **{("IOUtils", f"IO{env}Exec{template}"): EXTERNAL for env in ("", "Env") for template in ("", "Template")},
+}
+"""What each operator does, by its module and name."""
+FIXED_KEYS = ("config", "spec", "revision", "-D")
+"""How the arguments of TLCGet begin whose values are settings, which stay the same during a search."""
+OUTPUT_OPERANDS = {("TLC", "Print"): (0,), ("TLC", "PrintT"): (0,), ("TLC", "Assert"): (1,), SET: (0, 1)}
+"""The positions of operands that are only printed or stored, and do not affect the operator's value."""
+
+
+def explain_nondeterminism(formulas: CheckedFormulas) -> str | None:
+    """Return the first such operator on which the verdict depends, with its place and its effect; or None."""
+    for node, effect in _iter_uses(formulas):
+        name = formulas.origin(node)[1]
+        key = _read_key(formulas, node) if name == GET[1] else None
+        call = name if key is None else f'{name}("{key}")'
+        return f"{call} at {formulas.locate(node)} {effect}"
+    return None
+
+
+def _iter_uses(formulas: CheckedFormulas) -> Iterator[tuple[Node, str]]:
+    nodes = _list_evaluated(formulas, formulas.checked)
+    # In a constraint, the level is a bound on the depth, which the verdict names. In a VIEW it is part of the state.
+    in_view = any(_reads_level(formulas, node) for node in _list_evaluated(formulas, formulas.roots("VIEW")))
+    needs_state = set() if in_view else set(_list_evaluated(formulas, formulas.roots(*BEHAVIOUR, *PROPERTIES)))
+    for node in nodes:
+        origin = formulas.origin(node)
+        if origin in EFFECTS:
+            yield node, EFFECTS[origin]
+        elif origin != GET:
+            continue
+        elif (key := _read_key(formulas, node)) is None:
+            yield from _iter_register_uses(formulas, node, nodes)
+        elif not key.startswith(FIXED_KEYS) and (key != "level" or node in needs_state):
+            yield node, CLOCK if key == "duration" else SEARCH
+    for node in _list_evaluated(formulas, formulas.roots("POSTCONDITION")):  # it is meant to read the counters
+        if EFFECTS.get(formulas.origin(node)) == RANDOM:
+            yield node, RANDOM
+
+
+def _iter_register_uses(formulas: CheckedFormulas, read: Node, nodes: list[Node]) -> Iterator[tuple[Node, str]]:
+    """A numbered register that only assumptions write is a constant: as deterministic as the values written."""
+    is_numbered = any(formulas.unfold(key).tag == "NumeralNode" for key in operands_of(read))
+    written_later = formulas.config.has_behaviours and any(formulas.origin(node) == SET for node in nodes)
+    if written_later or not is_numbered:
+        yield read, SEARCH
+    writes = [node for node in formulas.walk(formulas.tree.assumptions) if formulas.origin(node) == SET]
+    for node in _list_evaluated(formulas, [operand for write in writes for operand in operands_of(write)]):
+        if effect := EFFECTS.get(formulas.origin(node)):
+            yield node, effect
+
+
+def _list_evaluated(formulas: CheckedFormulas, roots: list[Node]) -> list[Node]:
+    """Return the nodes that can affect the value of the roots."""
+
+    def expand(node: Node) -> list[Node]:
+        if ignored := OUTPUT_OPERANDS.get(formulas.origin(node)):
+            return [operand for index, operand in enumerate(operands_of(node)) if index not in ignored]
+        return formulas.expand(node)
+
+    return [node for node in formulas.walk(roots, expand) if span_of(node).module != "TLC"]
+
+
+def _read_key(formulas: CheckedFormulas, call: Node) -> str | None:
+    """Return the argument of TLCGet if it is a string."""
+    return next((formulas.unfold(operand).findtext("StringValue") for operand in operands_of(call)), None)
+
+
+def _reads_level(formulas: CheckedFormulas, node: Node) -> bool:
+    return formulas.origin(node) == GET and _read_key(formulas, node) == "level"

@@ -1,0 +1,204 @@
+"""TLC's "no error" is no plain "holds" if random draws, a reduction or a defect of TLC may have hidden a state.
+
+The rules are tested on one module under many configurations, so that its syntax tree is exported only once.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import precede
+from precede.checker.support.java import select_jar
+from precede.checker.tlc import known_defects, spec_runner
+from precede.checker.tlc.checked_formulas import CheckedFormulas
+from precede.checker.tlc.config_file import ConfigFile
+from precede.checker.tlc.nondeterminism import explain_nondeterminism
+from precede.checker.tlc.reductions import SMALL_SEARCH, find_doubts
+from precede.checker.tlc.spec_setup import SpecRun
+from precede.checker.tlc.spec_tools import Tools
+from precede.checker.tlc.syntax_tree import parse_module
+from precede.checker.tlc.workspace import Workspace
+from tests.common.support.tla_runs import needs_java
+
+CASES = Path(__file__).parents[1] / "cases" / "tla" / "guarded"
+pytestmark = [needs_java, pytest.mark.external]
+
+INNER = r"""LOCAL INSTANCE TLC
+CONSTANTS Choose(_), Spare
+VARIABLE v
+Draw == v' = RandomElement({1, 2})
+Chosen == v' = Choose({1, 2})
+Keep == v' = v
+"""
+OWN = "RandomElement(S) == CHOOSE s \\in S : TRUE\n"
+MAIN = r"""EXTENDS Naturals, Sequences, TLC, Randomization
+CONSTANTS a, b, Nodes, Quorums, K
+VARIABLES x, h
+I == INSTANCE Inner WITH v <- x, Choose <- RandomElement, Spare <- JavaTime
+O == INSTANCE Own
+Init == x = 0 /\ h = 0 \* RandomElement({1})
+Next == x' = 1 - x /\ h' = h + 1
+Spec == Init /\ [][Next]_<<x, h>>
+Sampled == x \in RandomSubset(1, 0..9)
+Drawn == I!Draw
+Substituted == I!Chosen
+Kept == I!Keep
+Owned == x' = O!RandomElement({1})
+Apply(F(_)) == x' = F({1})
+Passed == Apply(RandomElement)
+InLambda == Apply(LAMBDA S : LET r == RandomElement(S) IN r)
+UnusedLet == LET r == RandomElement({1}) IN Next
+Bounded == \E r \in RandomSubset(1, 0..9) : x' = r
+UsesK == x' = K
+Dice == RandomElement(1..6)
+First(S) == 1
+Printed == Next /\ PrintT(<<JavaTime, TLCGet("distinct")>>) /\ TLCSet(2, TLCGet(2) + 1)
+Brief == TLCGet("duration") < 5
+Shallow == TLCGet("level") < 5
+Counted == TLCSet(1, TLCGet(1) + 1) /\ TLCGet(1) < 9
+Cached == x < TLCGet(3)
+OnlyX == x
+Whole == <<x, [history |-> h]>>
+Parity == <<x % 2, h>>
+Few == h < 3
+Guarded == h < 3 /\ Next
+Perms == Permutations(Nodes)
+Quorate == \E q \in Quorums : x \in q
+NotA == x # a
+Either == x = a \/ x = b
+Typed == x \in [Nodes -> {1}] /\ \A f, g \in [Nodes -> {1}] : f = g
+Maps(S) == [x -> S]
+Same(S, T) == S = T
+Compared == Same(Maps({1}), Maps({2}))
+Member == Maps({1}) \in {Maps({2})}
+Stored == x' = <<Maps({1})>> /\ x[1] # Maps({2})
+Second(s) == SubSeq(s, 2, 2)[1]
+Edited == x = Second([[i \in 1..2 |-> 0] EXCEPT ![2] = 1])
+EditedVariable == h = Second([x EXCEPT ![2] = 1])
+"""
+
+
+def write_module(folder: Path, name: str, body: str) -> Path:
+    (folder / f"{name}.tla").write_text(f"---- MODULE {name} ----\n{body}\n====\n")
+    return folder / f"{name}.tla"
+
+
+@pytest.fixture(scope="module")
+def configure(tmp_path_factory):
+    """A function from a configuration to the formulas of MAIN under it."""
+    folder = tmp_path_factory.mktemp("main")
+    write_module(folder, "Inner", INNER)
+    write_module(folder, "Own", OWN)
+    run = SpecRun(spec=write_module(folder, "Main", MAIN), jar=select_jar())
+    tree = parse_module(Tools(run), Workspace(run.spec, (), tmp_path_factory.mktemp("copy")), "Main")
+    return lambda config: CheckedFormulas(tree, ConfigFile(config), lambda module, line: f"{module}:{line}")
+
+
+@pytest.mark.parametrize(("config", "found"), {
+    "SPECIFICATION Spec": None,
+    "INIT Sampled NEXT Next": "RandomSubset at Main:10",
+    "INIT Init NEXT Drawn": "RandomElement at Inner:5",
+    "INIT Init NEXT Substituted": "RandomElement at Main:5",
+    "INIT Init NEXT Kept": None,
+    "INIT Init NEXT Owned": None,
+    "INIT Init NEXT Passed": "RandomElement at Main:16",
+    "INIT Init NEXT InLambda": "RandomElement at Main:17",
+    "INIT Init NEXT UnusedLet": None,
+    "INIT Init NEXT Bounded": "RandomSubset at Main:19",
+    "INIT Init NEXT UsesK CONSTANT K <- Dice": "RandomElement at Main:21",
+    "INIT Init NEXT UsesK CONSTANT K = 1": None,
+    "SPECIFICATION Spec CONSTANT Next <- Drawn": "RandomElement at Inner:5",
+    "INIT Init NEXT Passed CONSTANT RandomElement <- First": None,
+    "INIT Init NEXT Drawn CONSTANT Draw <- [Inner] Next": None,
+    "INIT Init NEXT Printed": None,
+    "SPECIFICATION Spec CONSTRAINT Brief": 'TLCGet("duration") at Main:24',
+    "SPECIFICATION Spec CONSTRAINT Shallow": None,
+    "SPECIFICATION Spec INVARIANT Shallow": 'TLCGet("level") at Main:25',
+    "SPECIFICATION Spec ACTION_CONSTRAINT Counted": "TLCGet at Main:26",
+    "SPECIFICATION Spec INVARIANT Cached": None,
+}.items())  # fmt: skip
+def test_an_operator_counts_only_if_the_verdict_depends_on_it(configure, config, found):
+    reason = explain_nondeterminism(configure(config))
+    assert (reason and " ".join(reason.split()[:3])) == found
+
+
+SYMMETRIC = "SPECIFICATION Spec SYMMETRY Perms CONSTANTS a = n1 b = n2 Nodes = {n1, n2} "
+
+
+@pytest.mark.parametrize(("config", "flaws"), {
+    "SPECIFICATION Spec VIEW OnlyX": [],
+    "SPECIFICATION Spec VIEW Whole INVARIANT Few": [],
+    "SPECIFICATION Spec VIEW Parity": [""],
+    "SPECIFICATION Spec VIEW OnlyX INVARIANT Few": ["omits h, which a checked formula reads at Main:31"],
+    "SPECIFICATION Spec VIEW OnlyX CONSTRAINT Few": ["omits h, which a constraint reads at Main:31"],
+    "INIT Init NEXT Guarded VIEW OnlyX": ["omits h, which the next-state action reads at Main:32"],
+    SYMMETRIC + "Quorums = {{n1}, {n2}} INVARIANT Quorate": [],
+    SYMMETRIC + "Quorums = {{n1}} INVARIANT Quorate": ["permutes {{n1}}, which is singled out at Main:34"],
+    SYMMETRIC + "INVARIANT NotA": ["permutes n1, which is singled out at Main:35"],
+    SYMMETRIC + "INVARIANT Either": [""],
+}.items())  # fmt: skip
+def test_a_reduction_is_doubted_if_the_formulas_tell_merged_states_apart(configure, config, flaws):
+    assert [doubt.flaw for doubt in find_doubts(configure(config), SMALL_SEARCH + 1)] == flaws
+
+
+@pytest.mark.parametrize(("name", "issues"), {
+    "Typed": [], "Compared": ["1407"], "Member": ["1407"], "Stored": ["1407"], "Edited": ["1145"], "EditedVariable": [],
+}.items())  # fmt: skip
+def test_a_defect_is_met_only_by_values_that_reach_it(configure, name, issues, monkeypatch):
+    monkeypatch.setattr(known_defects, "_has_defect", lambda *_: True)
+    found = known_defects.find_defects(None, None, configure(f"INIT Init NEXT {name}"))
+    assert [occurrence.defect.issue[-4:] for occurrence in found] == issues
+
+
+def verdict_line(result) -> str:
+    return " ".join(str(result).split()).partition(f" {result.spec.name}" + (" with" if result.config else ": "))[0]
+
+
+@pytest.mark.parametrize(
+    ("file", "invariant", "code", "steps", "words"),
+    [
+        ("Coin.tla", "NeverOnEdge", 3, None, "Coin.tla:10 draws at random"),
+        ("NoMaps.tla", "Differ", 12, 1, "violated: invariant Differ"),
+        ("Lamp.tla", (), 12, 3, "without VIEW OnlyLight"),
+        ("Seat.tla", (), 12, 1, "without SYMMETRY Swaps"),
+        ("Seat.tla", "seated # Guests", 0, None, "with SYMMETRY Swaps and also without it"),
+    ],
+)
+def test_specifications_in_which_tlc_finds_no_error(file, invariant, code, steps, words):
+    result = precede.tlc(CASES / file, invariant=invariant)
+    assert (result.exit_code, result.as_json()["trace_length"]) == (code, steps) and words in verdict_line(result)
+
+
+def test_an_ignored_except_is_repaired_and_the_lines_stay_those_of_the_file(tmp_path):
+    body = r"""EXTENDS Naturals, Sequences
+VARIABLE x
+Second(s) == SubSeq(s, 2, 2)
+Value == Second([[i \in 1..4 |-> 0] EXCEPT ![2] = x])[1]
+Init == x = 0
+Next == x' = 1 - x"""
+    result = precede.tlc(write_module(tmp_path, "M", body), invariant="Value = 0")
+    assert result.exit_code == 12 and [action.location for action in result.trace.actions] == ["M.tla:7"]
+
+
+def test_a_tlc_without_the_defect_gets_no_warning(monkeypatch):
+    monkeypatch.setattr(known_defects, "FUNCTION_SETS", known_defects.FUNCTION_SETS._replace(test="1 < 2"))
+    assert precede.tlc(CASES / "NoMaps.tla", invariant="Differ", messages="none").caveats == ()
+
+
+@pytest.mark.parametrize(
+    ("invariant", "code", "words"),
+    [
+        ("x < 2", 0, "assuming that VIEW V merges only equivalent states; with Step overridden"),
+        ("h >= 0", 3, "VIEW V omits h, which a checked formula reads"),
+    ],
+)
+def test_a_view_of_infinitely_many_states_stands_in_the_verdict(invariant, code, words, tmp_path, monkeypatch):
+    monkeypatch.setattr(spec_runner, "MIN_RECHECK_SECONDS", 1)
+    monkeypatch.setattr(spec_runner, "RECHECK_FACTOR", 0)
+    body = "EXTENDS Naturals\nVARIABLES x, h\nV == x\nStep == 1\nTwo == 2\n"
+    body += "Spec == x = 0 /\\ h = 0 /\\ [][x' = 1 - x /\\ h' = h + Step]_<<x, h>>"
+    (tmp_path / "M.cfg").write_text("SPECIFICATION Spec VIEW V CONSTANT Step <- Two")
+    result = precede.tlc(write_module(tmp_path, "M", body), invariant=invariant)
+    assert (result.exit_code, result.as_json()["view"]) == (code, "V") and words in verdict_line(result)
