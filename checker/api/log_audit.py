@@ -382,8 +382,9 @@ def audit(
 ) -> AuditResult:
     """Check whether the recorded message logs of a real system are causally ordered.
 
-    `logs` names files, folders or URLs such as s3://BUCKET/PATH, or "-" for standard input; or it is a pandas or Spark
-    DataFrame with a row for each event or span. A Spark DataFrame is audited in its own session, and never collected.
+    `logs` names files, folders or URLs such as s3://BUCKET/PATH, or "-" for standard input; or it is an Arrow table, or
+    a pandas or Spark DataFrame, with a row for each event or span. A Spark DataFrame is audited in its own session, and
+    never collected. Its rows have no order, so it needs `order`, unless spans or vector clocks give the order.
     The options are those of `precede audit`; `field` may be a mapping such as {"process": "host"}, `skew` and
     `parse_limit` are in seconds, and `memory` is in bytes. With `spark`, that session does the work, and stays running
     and unchanged. `follow` reads until a pipe ends, or until Ctrl-C, and passes each finding to `on_line` at once. A
@@ -392,6 +393,8 @@ def audit(
     arguments = dict(locals())
     if on_line is not None and not follow:
         raise UsageError("on_line needs follow=True; otherwise the result has the lines")
+    if to_spark := getattr(type(logs), "to_spark", None):  # pandas on Spark
+        logs = to_spark(logs)
     with library_call(), _as_paths(logs) as paths:
         if follow and hasattr(logs, "columns"):
             raise UsageError("follow reads a growing log, not a DataFrame")
@@ -405,7 +408,7 @@ def _is_spark_frame(logs: object) -> bool:
 
 @contextmanager
 def _as_paths(logs: Any) -> Iterator[tuple[str, ...]]:
-    """Provide the names of the logs. A pandas DataFrame, or a sample of a Spark one, becomes a temporary file."""
+    """Provide the names of the logs. A table in memory, or a sample of a Spark DataFrame, becomes a temporary file."""
     if not hasattr(logs, "columns"):
         yield tuple(map(str, [logs] if isinstance(logs, str | PathLike) else logs))
         return

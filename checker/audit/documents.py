@@ -66,7 +66,7 @@ SHOWN_VIOLATIONS = 100
 NOTHING_COMPARED: dict[str, Any] = {
     "ordered_pairs": 0, "not_compared": {}, "compares_clocks": False,
     "uncertain_spans": 0, "races": 0, "groups": [], "keys": None,
-    "within_key": None, "why_no_pairs": None,
+    "within_key": None, "why_no_pairs": None, "reversed_by_time": 0,
 }  # fmt: skip
 CLOCKS_ONLY_NOTE = (
     "messages were inferred from vector clocks. An overtaken message does not change its receiver's clock, so "
@@ -129,11 +129,14 @@ class DocumentBuilder:
                 "early": int(np.isin(check.early.event, involved).sum()),
                 "findings": len(join_pairs(by_likely_key.early, by_likely_key.races).event),
                 "undecided": len(by_likely_key.undecided.event),
+                "unordered": by_likely_key.not_compared["unordered"],
+                "reversed": len(by_likely_key.reversed.event),
             }
         return {
             "ordered_pairs": check.pairs,
             "why_no_pairs": self.analysis.why_no_pairs,
             "not_compared": {cause: count for cause, count in check.not_compared.items() if count},
+            "reversed_by_time": len(check.reversed.event),
             "compares_clocks": check.uses_clocks,
             "uncertain_spans": count_uncertain_spans(handlers.table),
             "races": len(check.races.event),

@@ -45,6 +45,7 @@ from .readers.vocabulary import Vocabulary
 from .retries import merge_retries
 from .span_readings import read_as_handlers, read_at_worst
 from .tables import BROKEN, DELIVER, OTHER, RECEIVE, SEND, UNCLEAR, events_from_columns, shorten
+from .unordered_pairs import add_unordered_pairs, measure_send_gap
 
 FAULT_MESSAGES = {
     message_pairs.SENT_TWICE: ("sent-twice", "message {} is sent again (first in line {})"),
@@ -127,6 +128,8 @@ def analyse_execution(
     _report_mixed_processes(analysis, execution)
     if rules.order is None and not analysis.by_clocks:
         _compare_with_times(analysis, execution, table, rules)
+    if not (rules.has_row_order or analysis.by_clocks):
+        _report_equal_times(analysis, execution, table, rules)
     _compare_span_readings(analysis, table, rules)
     _classify(analysis)
     if analysis.handlers and not analysis.is_violated:
@@ -242,6 +245,23 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
         _withdraw_violations(analysis)
 
 
+def _report_equal_times(analysis: Analysis, execution: Execution, table: pa.Table, rules: OrderRules) -> None:
+    """Report the events of a process that nothing puts in order. A violation stands if it does in reverse too."""
+    events = group_by_process(execution.process, len(execution.processes))[1]
+    events = events[execution.kind[events] != OTHER]
+    tied = events[1:][(np.diff(execution.time[events]) == 0) & (np.diff(execution.process[events]) == 0)]
+    if not len(tied):
+        return
+    analysis.report_at(execution, int(tied[0]), "equal-times", "another event of its process has the same time")
+    analysis.problem_counts["equal-times"] = len(tied)
+    if analysis.is_violated:
+        other = Analysis(analysis.name, "incomplete")
+        table = table.take(np.lexsort((-np.arange(execution.events), execution.time)))
+        _check_order(other, build_execution(analysis.name, table, []), table, rules)
+        if not other.is_violated:
+            _withdraw_violations(analysis)
+
+
 def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRules) -> None:
     """Report the findings that only some readings of the spans have (see `span_readings`). They are no violations."""
 
@@ -321,7 +341,9 @@ def _check_order(analysis: Analysis, execution: Execution, table: pa.Table, rule
         analysis.report_at(execution, event, "clocks-disagree", "the clock knows less than an earlier one here")
         _withdraw_violations(analysis)
     if len(handlers.keys) and not rules.key:
-        analysis.key_check = handlers.check(handlers.choose(True, rules.attempt == "last"), True)
+        chosen = handlers.choose(True, rules.attempt == "last")
+        analysis.key_check = handlers.check(chosen, True)
+        add_unordered_pairs(analysis.key_check, handlers, chosen)
 
 
 def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
@@ -336,6 +358,8 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     if left_out == len(chosen) > 1:
         analysis.report_at(handlers.execution, int(chosen[0]), "none-compared", "each delivery failed or lacks the key")
     if per_key:
+        add_unordered_pairs(check, handlers, chosen)
+        _report_reversed(analysis, handlers)
         _report_other_keys(analysis, handlers)
         _report_key_spellings(analysis, handlers, chosen)
     else:
@@ -346,7 +370,7 @@ def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
     _report_undecided(analysis, handlers)
     if rules.attempt == "successful":
         _report_repeated_successes(analysis, handlers, chosen)
-    check.undecided = join_pairs(check.undecided, check.skipped, check.concurrent)
+    check.undecided = join_pairs(check.undecided, check.skipped, check.concurrent, check.reversed)
     _keep_only(analysis, handlers, chosen)
     analysis.early, analysis.early_fifo = (_find_copies(analysis, pairs) for pairs in (check.early, check.early_fifo))
     analysis.overtook_undelivered = int((check.early.other < 0).sum())
@@ -360,6 +384,22 @@ def _report_pairs(analysis: Analysis, handlers: Handlers, code: str, pairs: Pair
         analysis.report_at(execution, event, code, text.format(*names))
     if len(pairs.event):
         analysis.problem_counts[code] = len(pairs.event)
+
+
+def _report_reversed(analysis: Analysis, handlers: Handlers) -> None:
+    """Report the pairs that only the times of their sends put in order, each at its later delivery."""
+    execution, pairs = handlers.execution, analysis.check.reversed
+    for event, other, late in zip(*(column[:MAX_LISTED].tolist() for column in pairs), strict=True):
+        early = int(execution.message[event])
+        first, second = (shorten(execution.message_name(m)) for m in (late, early))
+        one, another = (shorten(execution.process_name(int(handlers.sender[m]))) for m in (late, early))
+        text = (
+            f"key {shorten(handlers.keys[handlers.key[late]].as_py())}: {first} is handled after {second}, although "
+            f"{one} sent it {measure_send_gap(handlers, late, early):,.1f} s before {another} sent {second}"
+        )
+        analysis.report_at(execution, other, "reversed-by-time", text)
+    if len(pairs.event):
+        analysis.problem_counts["reversed-by-time"] = len(pairs.event)
 
 
 def _report_undecided(analysis: Analysis, handlers: Handlers) -> None:

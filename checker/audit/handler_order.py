@@ -14,7 +14,7 @@ Every check has the same shape:
 - `Handlers.choose` picks the attempts that count.
 - Each gets a *lane*, a number shared by the deliveries that must be in order: its process, or its consumer and key.
 - `Lanes.find_latest` (see `ordered_pairs`) gives each delivery the causal predecessor in its lane that was handled
-  last. The delivery is early if that one came after it. `_pairs` turns the answer into `Pairs`.
+  last. The delivery is early if that one came after it. `build_pairs` turns the answer into `Pairs`.
 
 On Spark, DataFrame operations have already checked each key, and only those that failed are compared (see `streaks`).
 
@@ -45,12 +45,16 @@ from .tables import DELIVER, OTHER, RECEIVE, UNHANDLED, UNMATCHED
 
 
 class OrderRules(NamedTuple):
-    """What must be in order. `key`: the field of --key, or None. `skew` is in seconds. `order`: see --order."""
+    """What must be in order. `key`: the field of --key, or None. `skew` is in seconds. `order`: see --order.
+
+    `has_row_order`: whether the lines order the events with equal times. The rows of a Spark DataFrame do not.
+    """
 
     key: str | None = None
     attempt: str = "successful"
     skew: float = 0.0
     order: str | None = None
+    has_row_order: bool = True
 
 
 class Pairs(NamedTuple):
@@ -81,7 +85,8 @@ class Undelivered(NamedTuple):
 @dataclass
 class OrderCheck:
     """The result of one check. `skipped` has the deliveries with a predecessor that the log never handles there, and
-    `concurrent` those that are early only if concurrent requests, or events with equal times, are in order."""
+    `concurrent` those that are early only if concurrent requests, or events with equal times, are in order.
+    `reversed` has those ahead of a much older message of their key that is no predecessor (see `unordered_pairs`)."""
 
     pairs: int = 0
     early: Pairs = field(default_factory=Pairs)
@@ -92,6 +97,7 @@ class OrderCheck:
     concurrent: Pairs = field(default_factory=Pairs)
     not_compared: dict[str, int] = field(default_factory=dict)
     uses_clocks: bool = False
+    reversed: Pairs = field(default_factory=Pairs)
 
 
 def find_attempts(execution: Execution, paired: Pairing) -> Array:
@@ -247,7 +253,7 @@ class Handlers:
         receiver = self.consumer[events] if per_key else combine(self.consumer[events], execution.process[events])
         return np.sort(events[np.unique(combine(receiver, execution.message[events]), return_index=True)[1]])
 
-    def _pairs(self, events: Array, latest: Array) -> Pairs:
+    def build_pairs(self, events: Array, latest: Array) -> Pairs:
         """Return each of `events` that has an index in `latest`, with the event at that index."""
         others = events[latest[latest >= 0]]
         return Pairs(events[latest >= 0], others, self.execution.message[others].astype(np.int64))
@@ -256,7 +262,7 @@ class Handlers:
         """Return the messages of `events`, each in its `lane`, ready for the search of predecessors."""
         return Lanes(self.flow, self.execution.message[events], lane)
 
-    def _split_failures(self, events: Array) -> tuple[Array, Array]:
+    def split_failures(self, events: Array) -> tuple[Array, Array]:
         """Return the events that count as deliveries, and those that do not because they failed."""
         is_failed = self.failed[events] & (self.rules.attempt == "successful")
         return events[~is_failed], events[is_failed]
@@ -331,7 +337,7 @@ class Handlers:
     def _check_processes(self, chosen: Array) -> OrderCheck:
         """Check that each process starts its handlers in causal order. `races`: those that end in the other order."""
         execution, sender = self.execution, self.sender
-        events, failures = self._split_failures(chosen)
+        events, failures = self.split_failures(chosen)
         check, lane = self.count_pairs(events), execution.process[events].astype(np.int64)
         # A process that handles a message once for each of its consumer groups gets a lane for each group.
         _, first, counts = np.unique(combine(lane, execution.message[events]), return_index=True, return_counts=True)
@@ -342,7 +348,7 @@ class Handlers:
         def find_early(lane: Array, lost_lane: Array) -> Pairs:
             """Return the deliveries ahead of a predecessor in their lane, which comes later or is `lost`."""
             dense = np.unique(lane, return_inverse=True)[1]
-            found = self._pairs(events, self._lanes(events, dense).find_latest(self.position[events])[0])
+            found = self.build_pairs(events, self._lanes(events, dense).find_latest(self.position[events])[0])
             found = found.select(self.position[found.other] > self.position[found.event])
             return join_pairs(found, self._find_overtakers(events, lane, lost, lost_lane))
 
@@ -360,7 +366,7 @@ class Handlers:
             self._find_overtakers(events, execution.process[events], *self._find_only_received()),
         )
         if self.has_ends:
-            found = self._pairs(events, self._lanes(events, lane).find_latest(np.nan_to_num(self.end[events]))[0])
+            found = self.build_pairs(events, self._lanes(events, lane).find_latest(np.nan_to_num(self.end[events]))[0])
             # Handlers that start in order may still overlap, and end in the wrong order.
             overlaps = found.select(self._overlap(found.other, found.event))
             check.not_compared["overlaps"] = len(overlaps.event)
@@ -382,7 +388,7 @@ class Handlers:
     def _check_keys(self, chosen: Array) -> OrderCheck:
         """Check that each consumer handles the messages of each key in causal order, and one at a time."""
         execution, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
-        events, failures = self._split_failures(chosen[has_key])
+        events, failures = self.split_failures(chosen[has_key])
         lane = self._key_lane(self.consumer[events], execution.message[events])
         check = self._compare(events, lane)
         # To overtake a message that fails for good is a violation. But only spans show a failure with certainty:
@@ -482,7 +488,7 @@ class Handlers:
         is_shared = _has_several_values(lane, process)
         local_lane = combine(lane, process) if is_shared.any() else lane
         latest, pairs = self._lanes(events, local_lane).find_latest(self.position[events])
-        found = self._pairs(events, latest)
+        found = self.build_pairs(events, latest)
         found = found.select(self.position[found.other] > self.position[found.event])
         check = OrderCheck(pairs, early=found.select(~self._overlap(found.event, found.other)))  # else it is a race
         if self.has_ends:
@@ -511,13 +517,13 @@ class Handlers:
         lanes = self._lanes(events, lane)
         # A handler is early if its predecessor at another replica that starts last does so after its own end.
         latest, pairs = lanes.find_latest(np.nan_to_num(start[events], nan=-np.inf), process[events])
-        found = self._pairs(events, latest)
+        found = self.build_pairs(events, latest)
         gap = start[found.other] - end[found.event]
         is_early = (gap > skew) | ((gap == skew) & (end[found.event] > start[found.event]))
         check.early = join_pairs(check.early, found.select(is_early))
         check.pairs, check.uses_clocks = check.pairs + pairs, bool(len(found.event))
         # It is in order if it starts after the end of the predecessor that ends last. All else is a race or unclear.
-        last = self._pairs(events, lanes.find_latest(np.nan_to_num(end[events], nan=np.inf), process[events])[0])
+        last = self.build_pairs(events, lanes.find_latest(np.nan_to_num(end[events], nan=np.inf), process[events])[0])
         is_after = (start[last.event] - end[last.other] >= skew) & (start[found.event] > start[found.other])
         unclear = last.select(~is_after)
         if self.has_ends:
@@ -540,7 +546,7 @@ class Handlers:
         rank = np.empty(len(events), np.int64)
         rank[by_end] = np.arange(len(events))
         latest = np.roll(by_end[np.maximum.accumulate(rank)], 1)
-        return self._pairs(events, np.where(np.diff(lane, prepend=-1) == 0, latest, -1))
+        return self.build_pairs(events, np.where(np.diff(lane, prepend=-1) == 0, latest, -1))
 
 
 def _has_several_values(lane: Array, values: Array) -> Array:

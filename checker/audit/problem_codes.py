@@ -4,6 +4,8 @@ PROBLEM_CODES = {
     "spans-and-lines": "processes have both spans and logged lines, and the order between the two is unknown; record "
     "all messages of a process in one way, or audit the spans and the lines separately",
     "time-order": "lines and times disagree on the order of events; give --order time or --order lines",
+    "equal-times": "events of one process have the same time, and the rows of a Spark DataFrame have no order; name a "
+    'finer time with field={"time": NAME}, or sort the DataFrame and give order="lines"',
     "broken-line": "lines that look like events could not be read; mend or remove them, or give --field or --parser",
     "unmatched-span": "consumer spans have no send span; the producers' spans are missing (are they sampled, or in "
     "another file?), or the consumers have neither a link, a parent nor the message id",
@@ -29,6 +31,9 @@ PROBLEM_CODES = {
     "within-skew": "the times of replicas are too close to be ordered; that takes a smaller --skew, or finer clocks",
     "concurrent": "messages are handled in reverse, but the spans do not show that they were in order: they come from "
     "concurrent requests of one process, or have equal times",
+    "reversed-by-time": "messages of one key are handled against the order of their send times, but were not "
+    "compared, since the log shows no causal order between their sends; log what links the sends, or give --skew if "
+    "the senders' clocks may differ by that much",
     "two-readings": "the answer depends on when handlers ran, or on whether they failed, which these spans do "
     "not show; record a process span around each handler",
     "none-compared": "no delivery could be compared, since each one failed or lacks the key; give --attempt last, or "

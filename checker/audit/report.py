@@ -49,6 +49,7 @@ NOT_COMPARED_LABELS = {
     "replicas": ("pair", "{} at different replicas"),
     "batches": ("pair", "{} within a batch"),
     "concurrent": ("pair", "{} that concurrent requests sent at once"),
+    "unordered": ("pair", "{} of one key whose sends have no causal order"),
     "overlaps": ("handler", "the ends of {} that overlap"),
     "processes": ("pair", "{} of one key at different processes (if they are replicas, give --field group=NAME)"),
     "failed": ("message", "{} whose every attempt failed"),
@@ -56,6 +57,11 @@ NOT_COMPARED_LABELS = {
     "unhandled": ("receive span", "{} whose message is never handled"),
     "keyless": ("message", "{} without the key"),
     "unconsumed": ("send", "{} that no consumer matches"),
+}
+KEY_FINDING_LABELS = {
+    "findings": "early or racing across replicas or handlers",
+    "undecided": "undecided between replicas",
+    "reversed": "against the order of the send times",
 }
 GROUP_NOUNS = {
     "early": ("early delivery", "early deliveries"),
@@ -77,6 +83,11 @@ AMBIGUITY_LABELS = {
     "known before the log begins": "clock entries learnt before the log begins",
 }
 """Readable labels for those keys of the JSON field `not_told` that do not explain themselves."""
+UNUSABLE_EFFECTS = {
+    "time": "the event counts without",
+    "destinations": "the event counts without",
+    "status": "the record counts as a success (it has a warning, or an unknown word)",
+}
 SPANS_CAVEAT = "work outside the spans, as in a thread pool, is not seen"
 MAX_SHOWN = 20
 MAX_SHOWN_PROBLEMS = 5
@@ -174,11 +185,11 @@ def format_key_command(result: AuditOutcome) -> str:
 
 def format_key_doubt(result: AuditOutcome) -> str | None:
     """Return why an audit without --key does not hold although each process is in order; None if there is no reason."""
-    findings, undecided = result.totals["findings"], result.totals["undecided"]
-    if not findings + undecided:
+    kind = next((kind for kind in KEY_FINDING_LABELS if result.totals[kind]), None)
+    if kind is None:
         return None
-    what = f"{counted(findings or undecided, 'delivery', 'deliveries')} of one `{shorten(result.key_field or '')}`"
-    how = "early or racing across replicas or handlers" if findings else "undecided between replicas"
+    what = f"{counted(result.totals[kind], 'delivery', 'deliveries')} of one `{shorten(result.key_field or '')}`"
+    how = KEY_FINDING_LABELS[kind]
     return f"each process is in order, but not each key ({what} {how}); run {format_key_command(result)}"
 
 
@@ -278,7 +289,12 @@ def format_logs_read(logs: list[Document], limit: int) -> Iterator[str]:
     """Yield lines on at most `limit` logs: their format, their fields, and everything that was ignored."""
     for log in logs[:limit]:
         meanings = log["fields"].items()
-        renamed = [f"`{shorten(n)}` as {meaning}" for meaning, names in meanings for n in names if n != meaning]
+        renamed = [
+            f"`{shorten(name)}` as {meaning.replace('_', ' ')}"
+            for meaning, names in meanings
+            for name in names
+            if name != meaning and meaning not in ("content", "details")  # these may be many, and seldom matter
+        ]
         fields = f", with {', '.join(renamed)}" if renamed else ""
         format = FORMAT_LABELS.get(log["format"], log["format"])
         yield f"read {_shorten_path(log['file'])} as {format}: {counted(log['events'], 'event')}{fields}"
@@ -292,7 +308,7 @@ def format_logs_read(logs: list[Document], limit: int) -> Iterator[str]:
             words = {word: LineTally(**lines) for word, lines in log["other_words"].items()}
             yield f"  taken as neither send, receipt nor delivery: {format_word_lines(words)}"
         for name, lines in log["unusable_fields"].items():
-            effect = "the event counts without" if name in ("time", "destinations") else "the record is not compared"
+            effect = UNUSABLE_EFFECTS.get(name, "the record is not compared")
             yield f"  unusable {name}, so {effect}: {LineTally(**lines)}"
     if len(logs) > limit:
         yield f"... and {counted(len(logs) - limit, 'more log')}; --json has all"
@@ -402,6 +418,9 @@ def format_remarks(document: Document, limit: int) -> Iterator[str]:
         yield f"... and {counted(left, 'more problem')}"
     if document["undelivered"]:
         yield f"not delivered when the log ends: {document['undelivered']:,} of {document['copies']:,} copies"
+    if unordered := document["not_compared"].get("unordered"):
+        noun, label = NOT_COMPARED_LABELS["unordered"]
+        yield f"not compared: {label.format(counted(unordered, noun))}"
     if document["not_told"]:
         parts = (f"{AMBIGUITY_LABELS.get(name, name)}: {count:,}" for name, count in document["not_told"].items())
         yield f"where the clocks leave messages unclear: {'; '.join(parts)}"

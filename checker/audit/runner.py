@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -91,6 +91,9 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
         load_replayable_model(request.algorithm)
     logs = detect_logs(request.paths, request.read_options)
     cluster = Cluster(request.master, request.memory, request.spark, request.frame)
+    cluster.require_order(logs, request.rules.order)
+    rules = request.rules._replace(has_row_order=cluster.has_row_order(logs, request.rules.order))
+    request = replace(request, rules=rules)
     uses_spark = cluster.is_needed(logs)
     if not uses_spark:
         logs = read_spans(logs, request.read_options)
@@ -127,6 +130,9 @@ def _open_store(request: AuditRequest, logs: Sequence[Log]) -> AuditStore | None
 
     def is_outdated(document: dict[str, Any]) -> bool:
         if has_spans and "uncertain_spans" not in document:  # up to version 0.6, no receive span was a handler
+            return True
+        has_keys = request.rules.key or document.get("within_key")
+        if has_keys and "reversed_by_time" not in document:  # up to version 0.7, unordered sends were passed over
             return True
         # Before version 0.6, an execution could hold without evidence. Its violations and problems are still right,
         # and so is a "holds" that rests on ordered pairs, unless keys, a model or spans are involved.
@@ -237,6 +243,8 @@ def _collect_doubts(document: dict[str, Any]) -> dict[str, str]:
     """Return the reasons why an execution was not checked completely, keyed by problem code."""
     problems = reversed(document["problems"])
     doubts = {p["code"]: f"{format_location(p)}: {PROBLEM_CODES[p['code']]}" for p in problems}
+    if example := next((p for p in document["problems"] if p["code"] == "reversed-by-time"), None):
+        doubts[example["code"]] = f"{format_location(example)}: {example['text']}; {PROBLEM_CODES[example['code']]}"
     if document["copies"] == document["undelivered"]:
         hint = NO_DELIVERY_HINT if document["messages"] else NO_MESSAGE_HINT
         doubts["no-message"] = f"{shorten(document['execution'])}: {hint}"

@@ -36,9 +36,7 @@ def read_streaks(
     """
     if STREAK not in table.column_names:
         return None
-    is_on_time = np.zeros(len(flow.event), np.bool_)
-    latest_at_process, latest_at_send = np.full(len(execution.processes), -np.inf), np.zeros(len(paired.send))
-    _mark_on_time(flow, execution.time[flow.event], latest_at_process, latest_at_send, is_on_time)
+    is_on_time, _ = find_latest_times(execution, paired, flow)
     is_reliable = np.zeros(execution.events, bool)
     is_reliable[flow.event] = is_on_time
     is_reliable &= is_as_logged
@@ -50,6 +48,14 @@ def read_streaks(
     streaks = np.full(execution.events, NO_STREAK)
     streaks[deliveries] = pc.fill_null(table[STREAK], NO_STREAK).to_numpy()[deliveries]
     return streaks
+
+
+def find_latest_times(execution: Execution, paired: Pairing, flow: CausalFlow) -> tuple[Array, Array]:
+    """Return whether each event of the flow is on time, and the latest time in the causal past of each message."""
+    is_on_time = np.zeros(len(flow.event), np.bool_)
+    latest_at_process, latest_at_send = np.full(len(execution.processes), -np.inf), np.zeros(len(paired.send))
+    _mark_on_time(flow, execution.time[flow.event], latest_at_process, latest_at_send, is_on_time)
+    return is_on_time, latest_at_send
 
 
 @kernel

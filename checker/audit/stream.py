@@ -58,7 +58,7 @@ from .readers.span_files import parse_span_line
 from .readers.span_formats import Span
 from .readers.span_survey import SpanSurvey
 from .readers.spans import SpanEvents
-from .report import SPANS_CAVEAT, format_coverage, format_pair_count
+from .report import NOT_COMPARED_LABELS, SPANS_CAVEAT, format_coverage, format_pair_count
 from .runner import group_by_execution
 from .sources import Log
 from .tables import BROKEN, DELIVER, EVENTS, IGNORED, OTHER, RECEIVE, SEND, UNCLEAR, shorten
@@ -445,10 +445,13 @@ class _Follower:
 
     def _describe_coverage(self, evidence: Evidence) -> list[str]:
         """Return the clauses that end a "holds". A window that has moved counts some pairs twice, so it has none."""
+        if self.latest and self.latest.has_dropped:
+            _, label = NOT_COMPARED_LABELS["unordered"]
+            return [f"not compared: {label.format('pairs')}"] if self.latest.totals["unordered"] else []
         if self.latest:
-            return [] if self.latest.has_dropped else [format_coverage(evidence, self.latest.totals, self.rules)]
+            return [format_coverage(evidence, self.latest.totals, self.rules)]
         if self.stats.keys and evidence.pairs:
-            return [format_pair_count(evidence), "not compared: one key at different replicas (--key)"]
+            return [format_pair_count(evidence), "not compared: one key at different replicas or senders (--key)"]
         return [format_pair_count(evidence)]
 
     def report_verdict(self, doubts: list[str]) -> int:

@@ -23,7 +23,7 @@ UNMATCHED = "unmatched consumer"
 """The `word` of a consumer span whose message comes from outside the log."""
 UNHANDLED = "received, not handled"
 """The `word` of a receive span whose message no span of its service handles, although others of its topic are."""
-UNUSABLE_BITS = {"time": 1, "destinations": 2, "partition": 4, "channel": 8, "group": 16}
+UNUSABLE_BITS = {"time": 1, "destinations": 2, "partition": 4, "channel": 8, "group": 16, "status": 32}
 """The bit of each optional field in the column `unusable`."""
 MAX_DISPLAY_LENGTH = 60
 KIND_NAMES = ("other", "send", "deliver", "receive")
@@ -72,6 +72,8 @@ EVENTS = pa.schema(
         _column("earliest_time", pa.float64(), "the same as a time; or null"),
         _column("latest_end", pa.float64(), "until when the handler may have run, if its span does not say; or null"),
         _column("is_presumed", pa.bool_(), "whether `failed` only follows from a redelivery; or null"),
+        _column("content", pa.string(), "with --sequence: the id of the message, else its own fields; or null"),
+        _column("details", pa.string(), "the fields that may be the message's or the consumer's; or null"),
     ]
 )
 

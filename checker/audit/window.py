@@ -122,5 +122,9 @@ class Window:
         by_likely_key = analysis.key_check
         if by_likely_key and len(join_pairs(by_likely_key.early, by_likely_key.races, by_likely_key.undecided).event):
             self.doubts.setdefault("key", "messages of one key may be out of order across replicas; give --key FIELD")
+        if by_likely_key and len(by_likely_key.reversed.event):
+            self.doubts.setdefault("key", "messages of one key come against the order of their sends; give --key FIELD")
+        if by_likely_key:
+            self.totals["unordered"] += by_likely_key.not_compared["unordered"]
         self.totals.update(analysis.check.not_compared, clocks=analysis.check.uses_clocks)
         self.evidence.add(analysis.name, analysis.check.pairs, analysis.why_no_pairs)

@@ -48,6 +48,7 @@ Problems, by code:
   concurrent       sends that may have no order     none-compared    all failed or lack the key
   two-keys         send and delivery differ in key  key-spellings    reversed; keys differ in case
   two-readings     a poll, or a handler?            spans-and-lines  both at one process, in no order
+  reversed-by-time unordered sends, long apart      equal-times      rows of a DataFrame in no order
 """
 SECONDS_PER_UNIT = {"": 1.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 

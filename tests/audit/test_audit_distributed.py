@@ -220,7 +220,7 @@ def test_a_dataframe_is_not_collected(spark, monkeypatch):
     distributed, sizes = spark.createDataFrame(pa.Table.from_pandas(frame)), []
     to_arrow = type(distributed).toArrow
     monkeypatch.setattr(type(distributed), "toArrow", lambda one: sizes.append(len(found := to_arrow(one))) or found)
-    assert_same(frame, None, distributed, key="key")
+    assert_same(frame, None, distributed, key="key", order="lines")
     assert max(sizes) == 2001 < len(runs), "only the sample from which the fields are inferred"
 
 

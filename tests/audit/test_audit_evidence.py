@@ -139,6 +139,7 @@ def test_a_partition_is_one_key_under_both_names_of_its_topic(tmp_path):
 def test_a_small_complete_log_of_unrelated_messages_holds_and_says_why(tmp_path, options):
     log = write_log(tmp_path, events("s send a k=1; t send b k=1; c consume b; c consume a"))
     why = "0 ordered pairs compared, because the log is complete and no two of its messages are causally related"
+    why += "; not compared: 1 pair of one key whose sends have no causal order" if options else ""
     result = precede.audit(log, **options)
     assert result.holds and result.as_json()["answer"].endswith(why)
     assert follow(log, **options) == (0, f"holds: no violation in 2 deliveries; {why}")

@@ -27,7 +27,8 @@ def expected_exit_code(keys, pairs):
 
 
 def assert_agrees(document, records, rules, label):
-    keys, pairs = check_keys(records, **rules)
+    keys, pairs, unordered = check_keys(records, **rules)
+    assert document["not_compared"].get("unordered", 0) == unordered, label
     found = {kind: set(names) for kind, names in document["keys"].items()}
     decided = keys["early"] | keys["race"]
     assert (found["early"], found["race"], document["ordered_pairs"]) == (keys["early"], keys["race"], pairs), label
@@ -59,7 +60,7 @@ def follow_keys(text, window=1000, size=2000, **rules):
 def test_following_names_the_keys_of_the_oracle(write, seeds):
     for seed in seeds:
         records, rules = random_keyed_run(seed), choose_rules(seed)
-        keys, pairs = check_keys(records, **rules)
+        keys, pairs, _ = check_keys(records, **rules)
         code, lines = follow_keys(write(records), **rules)
         named = set(re.findall(r"violation: .*\(key (\w)", "\n".join(lines)))
         assert (code, named) == (expected_exit_code(keys, pairs), keys["early"] | keys["race"]), (seed, lines)
@@ -72,7 +73,7 @@ def test_spark_agrees_with_the_oracle(tmp_path):
     logs = write_log(tmp_path, to_ndjson(records)), write_log(tmp_path, to_otlp(runs[7]), "spans.json")
     with spark_session("test", "local[1]", 2**30, {}) as spark:
         documents = precede.audit(logs, key="key", spark=spark, **rules).as_json()["executions"]
-        assert precede.audit(spark.createDataFrame(FRAME), key="cart").keys["early"] == ["k"]
+        assert precede.audit(spark.createDataFrame(FRAME), key="cart", order="lines").keys["early"] == ["k"]
     pairs = zip(documents, [*runs, runs[7]], strict=True)
     assert {assert_agrees(document, run, rules, document["execution"]) for document, run in pairs} >= {0, 12}
 

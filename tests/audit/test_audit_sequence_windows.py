@@ -61,7 +61,8 @@ def test_random_records_need_no_python(spark, without_python, tmp_path, seed, su
 def test_a_dataframe_with_nested_fields_needs_no_python(spark, without_python):
     changes = [(number % 1500, number - 1501 * (number % 700 == 0)) for number in range(3000)]
     table = pa.Table.from_pylist([{"after": {"id": id}, "source": {"lsn": lsn}} for id, lsn in changes])
-    report = assert_same(table.to_pandas(), None, spark.createDataFrame(table), sequence="source.lsn", key="after.id")
+    options = {"sequence": "source.lsn", "key": "after.id", "order": "lines"}
+    report = assert_same(table.to_pandas(), None, spark.createDataFrame(table), **options)
     assert report["regressions"] == 2
 
 

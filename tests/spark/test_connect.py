@@ -68,7 +68,7 @@ def test_a_query_leaves_the_views_and_settings_of_the_session(session):
 
 def test_a_dataframe_is_audited_in_its_session(session):
     frame = pd.DataFrame(random_records(0)).dropna().reset_index(drop=True)
-    assert assert_same(frame, None, session.createDataFrame(frame), sequence="offset")["regressions"]
+    assert assert_same(frame, None, session.createDataFrame(frame), sequence="offset", order="lines")["regressions"]
 
 
 def test_explore_refuses_the_session(session, tmp_path):

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from precede.checker.spark.configuration import DEFAULT_MEMORY
 from precede.checker.spark.session import check_options, describe_cluster
+from precede.checker.support.errors import UsageError
+from ..readers.detection import SPANS
 from ..sources import Log
 
 if TYPE_CHECKING:
@@ -34,6 +36,26 @@ class Cluster(NamedTuple):
             return False
         check_options(self.master, self.memory)
         return True
+
+    def require_order(self, logs: Sequence[Log], order: str | None) -> None:
+        """Raise UsageError if the audit would rest on the order of the rows of a Spark DataFrame, which has none."""
+        if self.frame is None:
+            return
+        [log] = logs
+        layout = log.form.layout
+        if log.format == SPANS or (layout.sampled_fields("clock") and not layout.sampled_fields("message")):
+            return  # spans are ordered by their times, and events with vector clocks by these
+        if order is None:
+            raise UsageError(
+                'the rows of a Spark DataFrame have no order; give order="time" if a column says when each event '
+                'happened, or sort the DataFrame and give order="lines"'
+            )
+        if order == "time" and not layout.sampled_fields("time"):
+            raise UsageError('order="time": the DataFrame has no column of times; name it with field={"time": NAME}')
+
+    def has_row_order(self, logs: Sequence[Log], order: str | None) -> bool:
+        """Return whether events with equal times have an order: that of their lines, or one that the user confirms."""
+        return self.frame is None or order != "time" or logs[0].format == SPANS
 
     @property
     def session(self) -> SparkSession | None:

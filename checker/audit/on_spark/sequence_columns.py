@@ -1,8 +1,8 @@
 """Select the records of --sequence with DataFrame operations alone, if all rows are plain (see `field_columns`).
 
-Only the key, the position and the time differ from row to row. The other fields, such as the consumer, the partition
-and the verb, take few values. So one aggregate lists their *combinations*, the driver applies the rules of a local
-audit to one row of each, and a broadcast join gives every row the answer for its combination.
+Only the key, the position, the time and the content differ from row to row. The other fields, such as the consumer,
+the partition and the verb, take few values. So one aggregate lists their *combinations*, the driver applies the rules
+of a local audit to one row of each, and a broadcast join gives every row the answer for its combination.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ import pyarrow.compute as pc
 from precede.checker.spark.session import collect_as_arrow
 from ..read_stats import LogSurvey, ReadStats
 from ..readers.fields import FieldLayout, is_partition
+from ..readers.message_fields import IDENTITY_MEANINGS
 from ..readers.records import normalise_table
 from ..sequences.records import list_delivering_processes, select_records
 from ..sequences.rules import SequenceRules
@@ -79,7 +80,7 @@ def read_plain_rows(context: Context, survey: LogSurvey) -> PlainRows | None:
     if fields is None or rows is None:
         return None
     context.progress("Spark reads the logs")
-    by = [name for name in rows.columns if name not in (*OWN, "line", "is_plain")]
+    by = [name for name in rows.columns if name not in (*OWN, "content", "details", "line", "is_plain")]
     totals = rows.groupBy(*by).agg(F.count("*").alias("count"), F.min("line").alias("first"), F.every("is_plain"))
     combinations = collect_as_arrow(totals.toDF(*by, "count", "first", "is_plain").limit(MAX_COMBINATIONS + 1))
     if not _are_plain(combinations, fields):
@@ -93,7 +94,8 @@ def read_plain_rows(context: Context, survey: LogSurvey) -> PlainRows | None:
 
 def _list_shared_fields(layout: FieldLayout) -> list[str]:
     """Return the fields that make up a combination. A key is one of them if it is a partition, or has two meanings."""
-    shared = [name for meaning, names in layout.fields.items() if meaning not in OWN for name in names]
+    meanings = [meaning for meaning in layout.fields if meaning not in (*OWN, *IDENTITY_MEANINGS)]
+    shared = [name for meaning in meanings for name in layout.fields[meaning]]
     keys = layout.fields.get("key", [])
     return list(dict.fromkeys([*shared, *(keys if any(is_partition(key) or key in shared for key in keys) else ())]))
 
@@ -127,8 +129,25 @@ def _select_columns(fields: Fields, layout: FieldLayout, shared: list[str]) -> D
             tests.append(~F.coalesce(column.rlike(JSON_SURPRISE), F.lit(False)))
         if fields.is_text and names and (meaning == "sequence" or any("." in name for name in names)):
             tests.append(column.isNotNull())  # else the line may be an envelope around a record
+    columns += _hash_identities(fields, layout)
     is_plain = F.coalesce(reduce(and_, tests), F.lit(False)).alias("is_plain")
     return fields.frame.select(F.col(FILE).alias("file"), F.col(LINE).alias("line"), *columns, is_plain)
+
+
+def _hash_identities(fields: Fields, layout: FieldLayout) -> list[Column]:
+    """Return hashes that stand for the columns `content` and `details` of `EVENTS`."""
+    from pyspark.sql import functions as F
+
+    def list_values(meaning: str) -> list[Column]:
+        columns = (fields.columns[name] for name in layout.fields.get(meaning, ()) if name in fields.columns)
+        return [F.coalesce(F.regexp_replace(one.cast("string"), r"^\s+|(\.0)?\s*$", ""), F.lit("")) for one in columns]
+
+    ids, content, details = map(list_values, IDENTITY_MEANINGS)
+    id = F.concat(F.lit(""), *ids)
+    return [
+        F.when(id != "", F.xxhash64(id)).otherwise(F.xxhash64(F.lit(0), *values)).alias(name)
+        for name, values in (("content", content), ("details", details))
+    ]
 
 
 def _convert_key(key: Column, kind: str) -> _Value | None:
@@ -261,6 +280,7 @@ def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, r
     key = F.col("key" if has_own_key else "shared_key") if rules.key else F.lit(None).cast("string")
     position = F.col("sequence")
     own = {"key": key, "value": position.cast("string"), "position": position, "number": position}
+    own["identity"] = F.xxhash64("content", "details") if rules.compares_details else F.col("content")
 
     def count_distinct(*names: str) -> int:
         return len({tuple(row[name] for name in names) for row in compared})

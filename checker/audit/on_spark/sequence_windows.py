@@ -73,8 +73,10 @@ def check_records(records: Records, rules: SequenceRules, caches: Caches) -> Seq
     if rules.gaps and not records.has_numbers:
         raise gaps_error(rules)
     compared = records.frame.where(F.col("key").isNotNull()) if rules.key else records.frame
-    order = ["time", *records.place] if rules.order == "time" else [*records.place]
-    checker = _Checker(order, records.place, records.shares_replicas, rules.watches_times, caches)
+    # Without an order of the rows, equal times are taken in the most favourable order, and reported.
+    by_time = ["time"] if rules.has_row_order else ["time", "position"]
+    order = [*by_time, *records.place] if rules.order == "time" else [*records.place]
+    checker = _Checker(order, records.place, records.shares_replicas, rules, caches)
     comparisons = rules.list_comparisons(
         records.has_files, records.has_replicas, records.has_streams, records.has_consumers
     )
@@ -103,6 +105,7 @@ class _Suspects(NamedTuple):
     suspects: int
     lanes: int
     has_falling_times: bool
+    has_equal_times: bool
 
 
 class _Checker(NamedTuple):
@@ -111,7 +114,7 @@ class _Checker(NamedTuple):
     order: list[str]
     place: Sequence[str]
     shares_replicas: bool
-    watches_times: bool
+    rules: SequenceRules
     caches: Caches
 
     def compare(
@@ -123,7 +126,7 @@ class _Checker(NamedTuple):
 
         main = self.find_suspects(records, rules.lane_columns, counts.records)
         counts.lanes, counts.pairs = main.lanes, counts.records - main.lanes
-        counts.has_contrary_times = main.has_falling_times
+        counts.has_contrary_times, counts.has_equal_times = main.has_falling_times, main.has_equal_times
         found = []
         if main.suspects:
             # Narrower lanes can have suspects only within the main lanes that have some.
@@ -133,7 +136,10 @@ class _Checker(NamedTuple):
                 lanes = main.frame.select(*rules.lane_columns)
                 affected = self.caches.keep(join_on(records, lanes, rules.lane_columns, "left_semi"))
             explained = self.caches.keep(self.explain(affected, main.frame, rules.lane_columns))
-            counts.pairs -= collect_rows(explained.where("is_repeat").groupBy().count())[0]["count"]
+            [totals] = collect_rows(
+                explained.agg(F.count_if("is_known"), F.count_if("is_repeat")).toDF("known", "same")
+            )
+            counts.pairs, counts.ties = counts.pairs - totals["known"], totals["known"] - totals["same"]
         for priority, comparison in enumerate(comparisons):
             columns = comparison.columns
             is_within_consumer = "consumer" in columns or ("replica" in columns and not self.shares_replicas)
@@ -164,39 +170,51 @@ class _Checker(NamedTuple):
         # Spark sorts quickly only where the first 8 bytes of the first column differ, so a hash of the lane goes first.
         hashed = records.repartition(partitions, F.hash(*lane)).withColumn("hash", F.hash(*lane))
         earlier = Window.partitionBy("hash", *lane).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
-        falls = F.col("time") < F.max("time").over(earlier) if self.watches_times else F.lit(False)
-        marked = hashed.withColumns({"highest": F.max("position").over(earlier), "falls": falls})
+        falls = F.col("time") < F.max("time").over(earlier) if self.rules.watches_times else F.lit(False)
+        is_tied = F.lit(False)
+        if not self.rules.has_row_order:
+            previous = F.max(F.struct("time", "position")).over(earlier)
+            is_tied = (previous["time"] == F.col("time")) & (previous["position"] != F.col("position"))
+        marked = hashed.withColumns({"highest": F.max("position").over(earlier), "falls": falls, "is_tied": is_tied})
         is_first, is_suspect = F.col("highest").isNull(), F.col("position") <= F.col("highest")
         # Each suspect forms a group of its own, and the other records that count fall into the one group null.
         suspect = F.when(is_suspect, F.struct(*dict.fromkeys([*lane, *self.place]), "position", "highest")).alias(
             "suspect"
         )
-        groups = marked.where(is_first | is_suspect | F.col("falls")).groupBy(suspect)
-        kept = self.caches.keep(groups.agg(F.count_if(is_first).alias("lanes"), F.bool_or("falls").alias("falls")))
-        totals = kept.agg(F.count("suspect"), F.sum("lanes"), F.bool_or("falls"))
-        [row] = collect_rows(totals.toDF("suspects", "lanes", "falls"))
+        groups = marked.where(is_first | is_suspect | F.col("falls") | F.col("is_tied")).groupBy(suspect)
+        flags = [F.bool_or(name).alias(name) for name in ("falls", "is_tied")]
+        kept = self.caches.keep(groups.agg(F.count_if(is_first).alias("lanes"), *flags))
+        totals = kept.agg(F.count("suspect"), F.sum("lanes"), *flags)
+        [row] = collect_rows(totals.toDF("suspects", "lanes", "falls", "is_tied"))
         suspects = kept.where("suspect IS NOT NULL").select("suspect.*")
-        return _Suspects(suspects, row["suspects"], row["lanes"] or 0, bool(row["falls"]))
+        return _Suspects(suspects, row["suspects"], row["lanes"] or 0, bool(row["falls"]), bool(row["is_tied"]))
 
     def explain(self, records: DataFrame, suspects: DataFrame, lane: Sequence[str]) -> DataFrame:
-        """Return the suspects with their `value`, `is_repeat`, and the `other` record that shows their finding."""
+        """Return the suspects with their `value`, whether their position `is_known`, `is_repeat`, `is_lower` than
+        the highest, and the `other` record that shows their finding."""
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 
         wanted = suspects.select(*lane, F.explode(F.array("position", "highest")).alias("position"))
-        columns = dict.fromkeys([*lane, "consumer", "stream", *self.order, "position", "value"])
+        columns = dict.fromkeys([*lane, "consumer", "stream", *self.order, "position", "value", "identity"])
         # A join by the position alone is much quicker, and leaves few records for the one by the lane.
         relevant = records.select(*columns).join(wanted.select("position"), "position", "left_semi")
         relevant = join_on(relevant, wanted, [*lane, "position"], "left_semi")
         # These records include the highest before each suspect, so the same window gives the same suspects.
-        same = Window.partitionBy(*lane, "position").orderBy(*self.order).rowsBetween(Window.unboundedPreceding, 0)
-        first = F.first(F.struct("position", "value", *self.place)).over(same)
+        firsts = {}
+        for name, equal in (("first", ["position"]), ("same", ["position", "identity"])):
+            window = Window.partitionBy(*lane, *equal).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, 0)
+            firsts[name] = F.first(F.struct("position", "value", *self.place)).over(window)
         earlier = Window.partitionBy(*lane).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
-        marked = relevant.withColumn("first", first).withColumn("highest", F.max("first").over(earlier))
-        is_repeat = reduce(or_, (F.col(f"first.{name}") != F.col(name) for name in self.place))
-        other = F.when(is_repeat, F.col("first")).otherwise(F.col("highest"))
+        marked = relevant.withColumns(firsts).withColumn("highest", F.max("first").over(earlier))
+        is_known, is_repeat = (
+            reduce(or_, (F.col(f"{first}.{name}") != F.col(name) for name in self.place)) for first in firsts
+        )
+        is_lower = F.col("position") < F.col("highest.position")
+        flags = [is_known.alias("is_known"), is_repeat.alias("is_repeat"), is_lower.alias("is_lower")]
+        other = F.when(is_repeat, F.col("same")).otherwise(F.col("highest"))
         found = marked.where(F.col("position") <= F.col("highest.position"))
-        return found.select(*_OWN, *self.place, is_repeat.alias("is_repeat"), *_describe_other(other))
+        return found.select(*_OWN, *self.place, *flags, *_describe_other(other))
 
     def find_gaps(self, counts: SequenceCounts, records: DataFrame, rules: SequenceRules) -> DataFrame:
         """Count the missing positions, and return the findings."""
@@ -233,6 +251,7 @@ def _name_findings(explained: DataFrame, comparison: Comparison, rules: Sequence
     """Return those of the explained suspects that are findings of a comparison, with their `kind` and `doubt`."""
     from pyspark.sql import functions as F
 
+    explained = explained.where("is_repeat OR is_lower").drop("is_known", "is_lower")
     if not comparison.finds_repeats or (comparison.doubt and rules.allow_repeats):
         explained = explained.where("NOT is_repeat")
     kind = F.lit(UNDECIDED) if comparison.doubt else F.when(F.col("is_repeat"), REPEAT).otherwise(REGRESSION)

@@ -200,7 +200,7 @@ def parser_format(parser: shiviz.Parser, options: ReadOptions, skip: int = 0) ->
     """Return the format of a log that is read with a regular expression. Raises UsageError."""
     layout = shiviz.parser_layout(parser, options.fields.get("key"), options.words)
     if sequence := options.fields.get("sequence"):
-        layout = shiviz.add_sequence_group(layout, sequence, bool(options.fields.get("key")))
+        layout = shiviz.add_sequence_group(layout, sequence, bool(options.fields.get("key")), parser)
     return LogFormat(SHIVIZ, layout, parser=parser, skip=skip)
 
 

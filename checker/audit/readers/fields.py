@@ -23,6 +23,18 @@ import pyarrow as pa
 from precede.checker.support.errors import UsageError
 from ..tables import DELIVER, RECEIVE, SEND, shorten
 from .clock_parser import parse_clock
+from .failure_fields import (
+    LEVEL,
+    RARE_FIELDS,
+    Outcome,
+    holds_levels,
+    holds_outcomes,
+    is_error_field,
+    is_level_field,
+    is_success_field,
+    read_outcome,
+)
+from .message_fields import find_message_id, sort_content
 from .sequence_fields import (
     LEVEL_NAMES,
     UNNAMED_CONSUMER,
@@ -32,6 +44,7 @@ from .sequence_fields import (
     find_epoch,
     find_subposition,
     is_log_position,
+    is_offset,
 )
 from .times import parse_times
 from .vocabulary import MAX_SCANNED_LENGTH, Vocabulary, says_failure
@@ -71,8 +84,6 @@ KEY_NAMES = re.compile(
     r"|(?P<entity>.*(?:order|aggregate|entity|account|messaging(?:message)?conversation)id|order)|(?P<partition>.*partition(?:id)?|shard)"
 )
 """The normalised names of fields that --key may be meant for; the groups are in order of likelihood."""
-FAILURE_WORDS = ("error", "err", "failed", "failure", "fail", "exception", "retry", "timeout", "nack", "rejected")
-SUCCESS_WORDS = ("ok", "success", "succeeded", "done", "processed", "handled", "ack", "true", "false")
 FIELD_NAMES = {meaning: names.split() for meaning, names in _SPELLINGS.items()}
 """The usual field names for each meaning, likeliest first, in lower case and without punctuation."""
 ALWAYS_READ = ("process", "kind", "message", "destinations", "execution", "time", "text")
@@ -447,8 +458,13 @@ class _SequenceSample(_Sample):
         self._assign("time", self._list_times(self.values.get(name, {})))
         for meaning in ("execution", "group", "instance", "namespace", "service"):
             self._assign(meaning, self._candidates(meaning))
-        self._assign("status", list(filter(self._holds_outcomes, self._candidates("status"))))
-        self.fields["key"] = add_key_twin(self.key[0]) if self.key else guess_key_field(self._unassigned_fields())
+        self._choose_failure_fields()
+        if self.key:
+            self.fields["key"] = add_key_twin(self.key[0])
+        self._choose_identity(name)
+        if not self.key:
+            compared = [*self.fields["content"], *self.fields["details"]]
+            self.fields["key"] = guess_key_field([*compared, *self._unassigned_fields()])
         examples = {one: _first_nonempty(list(values.values())) for one, values in self.values.items()}
         ignored = [one for one in self._unassigned_fields() if one[:1] != "(" and not isinstance(examples[one], dict)]
         is_wrapped = ENVELOPE in self.values
@@ -463,10 +479,46 @@ class _SequenceSample(_Sample):
             if not ((name in (self.key or ()) and meaning != "partition") or PAYLOAD.search(name))
         ]
 
-    def _holds_outcomes(self, name: str) -> bool:
-        """Return whether a field says only how handlers ended. With values such as "paid", "failed" is the order's."""
-        values = {value.strip().lower() for value in self._distinct_values(name)}
-        return all(value in (*FAILURE_WORDS, *SUCCESS_WORDS) or value.isdigit() for value in values)
+    def _choose_failure_fields(self) -> None:
+        """Choose all fields that can mark a failed attempt. A status with other words too marks a possible one."""
+        if "status" in self.overrides:
+            return
+        free = [name for name in self._unassigned_fields() if name not in (self.key or ()) and not PAYLOAD.search(name)]
+        errors = [name for name in free if is_error_field(name)]
+        errors = [name for name in errors if name.rpartition(".")[0] not in errors]  # an object counts as a whole
+        levels = [name for name in free if is_level_field(name) and holds_levels(name, self._distinct_values(name))]
+        named = dict.fromkeys([*self._candidates("status"), *filter(is_success_field, free)])
+        statuses = [name for name in named if not is_error_field(name)]
+        outcomes = [name for name in statuses if holds_outcomes(self._distinct_values(name))]
+        rare = [name for name in RARE_FIELDS if name not in self.values and name not in (self.key or ())]
+        self.fields["status"] = list(dict.fromkeys([*outcomes, *errors, *levels, *rare]))
+        self.fields["possible_status"] = [name for name in statuses if name not in outcomes]
+
+    def _choose_identity(self, position: str) -> None:
+        """Choose the id, the content and the details of a message (see `message_fields`)."""
+        free = self._unassigned_fields()
+        # An id differs from position to position. The `EventId` of .NET's loggers, for one, does not.
+        count = len(self._distinct_values(position)) if position in self.values else 0
+        varying = [name for name in free if "id" in name.lower() and 2 * len(self._distinct_values(name)) > count]
+        ids = self.fields.setdefault("message", find_message_id(varying))
+        self.fields["content"], self.fields["details"] = [], []
+        rows = self.values.get(position, {}).keys() - self._list_failed_rows()
+        if "message" in self.overrides or (ids and rows <= self.values[ids[0]].keys()):
+            return
+        free += self.fields.get("possible_status", [])
+        content, details = sort_content(self.values, [name for name in free if name not in ids])
+        plain = [name for name in varying if name.lower() in ("id", "uuid") and rows <= self.values[name].keys()]
+        if is_offset(position):  # it names one record, so only an id that every record has can overrule it
+            content, details = plain, [name for name in [*ids, *content] if name not in plain]
+            self.fields["message"] = []
+        elif plain and self.key:  # beside the key, which names the entity, `id` names the message
+            details = []
+        self.fields["content"], self.fields["details"] = content, details
+
+    def _list_failed_rows(self) -> set[int]:
+        columns = {name: self.values.get(name, {}) for name in self.fields["status"]}
+        cells = ((name, row, to_string(value)) for name, column in columns.items() for row, value in column.items())
+        return {row for name, row, value in cells if read_outcome(name, value.strip()) == Outcome.FAILURE}
 
     def _list_times(self, records: Mapping[int, Any]) -> list[str]:
         """Return the fields that most likely tell when the consumer took the records in these rows.
@@ -479,7 +531,9 @@ class _SequenceSample(_Sample):
         )
         own = [name for name in named if 2 * self._count_times(name, records) > len(records)]
         has_prefixes = TIMESTAMP in usual and records.keys() <= self.values[TIMESTAMP].keys()
-        if has_prefixes or (usual and any(normalise_name(name) in LEVEL_NAMES for name in self.values)):
+        if has_prefixes or (
+            usual and any(normalise_name(name) in LEVEL_NAMES for name in self.values.keys() - {LEVEL})
+        ):
             own = [name for name in own if "." not in name]  # `order.processed_at` is less certain than a logger's time
         has_starts = any(_inner(name).startswith("start") for name in usual)  # a handler may log when it ends
         return own[:1] or ([TIMESTAMP] if has_prefixes and not has_starts else usual)

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
 from .encodings import TOO_LONG, Line, split_container_prefix
+from .failure_fields import LEVEL
 from .fields import CONTAINER, ENVELOPE, FIELD_NAMES, TIMESTAMP, Record, normalise_name
 from .records import Entry, Skipped, flatten_record, skip_line
 from .vocabulary import Vocabulary
@@ -27,6 +28,7 @@ _DASH_PREFIX = r"[-\u2013\u2014]\s"
 _KUBERNETES_PREFIX = r"std(?:out|err) F "
 LOGGER_PREFIX = re.compile(rf"\s*+(?:{_TIME_PREFIX}|{_LEVEL_PREFIX}|{_DASH_PREFIX}|{_KUBERNETES_PREFIX}){{0,5}}")
 """Matches the timestamp and log level that logging libraries and Kubernetes put at the start of a line."""
+_ALARMING_LEVEL = re.compile(r"\b(?:WARN|WARNING|ERROR)\b")
 _LOKI_LABELS = re.compile(r'\{((?>\w++="(?>[^"\\]|\\.)*+"(?:, )?)*+)\} ++(?=\S)')
 """Matches what Loki's `logcli` prints after the time: `{app="shop", pod="shop-1"} `."""
 _LOG_STREAM = re.compile(r'([\w.$\[\]-]++(?>/[\w.$\[\]-]++)++) (?=\{")')
@@ -53,6 +55,8 @@ def read_entries(read: LineReader, lines: Iterable[Line], words: Vocabulary) -> 
     """Parse each line with `read`, after removing any container name, timestamp and log level."""
     for number, line in _join_docker_parts(lines):
         prefix_fields, rest = ({}, line) if line.startswith("{") else split_logger_prefix(line)
+        if words.ignores_payloads and (level := _ALARMING_LEVEL.search(line, 0, len(line) - len(rest))):
+            prefix_fields[LEVEL] = level[0]  # for --sequence, it may mark a failed attempt
         found = None if line == TOO_LONG else read(rest, words)
         if found is None:
             yield number, skip_line(line, words)

@@ -62,6 +62,8 @@ def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
         return pa.list_(pa.int64() if example and type(example[0]) is int else pa.string())
     if isinstance(example, bool):
         return pa.bool_()
+    if isinstance(example, float) and name in (*layout.fields.get("content", ()), *layout.fields.get("details", ())):
+        return pa.float64()
     if isinstance(example, int | float):
         return (
             pa.float64()

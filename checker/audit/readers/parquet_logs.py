@@ -39,7 +39,10 @@ def write_sample(frame: Any, path: Path, count: int) -> None:
 
 
 def write_frame(frame: Any, path: Path) -> None:
-    """Write a pandas DataFrame as Parquet, in the order of its rows. Columns of mixed types become strings."""
+    """Write a pandas DataFrame or an Arrow table as Parquet, in the order of its rows. Mixed types become strings."""
+    if not hasattr(frame, "reset_index"):
+        parquet.write_table(pa.table(frame), path)
+        return
     columns = {}
     for name, values in (frame.reset_index() if any(frame.index.names) else frame).items():
         try:

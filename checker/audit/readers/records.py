@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import reduce
 from itertools import islice
 from typing import Any, NamedTuple
@@ -35,16 +36,16 @@ from ..tables import (
     UNUSABLE_BITS,
 )
 from .encodings import MAX_LINE_LENGTH, TOO_LONG
+from .failure_fields import Outcome, read_outcome
 from .fields import (
-    FAILURE_WORDS,
     STANDARD_LAYOUT,
     FieldLayout,
     Record,
     is_partition,
-    normalise_name,
     parse_process_list,
     to_string,
 )
+from .message_fields import IDENTITY_MEANINGS
 from .sequence_fields import has_record_mark, is_consumer_group, is_offset
 from .times import SECONDS_PER_UNIT, parse_times, units_per_second
 from .vocabulary import MAX_WORD_LENGTH, Vocabulary, says_failure
@@ -52,6 +53,7 @@ from .vocabulary import MAX_WORD_LENGTH, Vocabulary, says_failure
 BATCH_SIZE = 50_000
 MAX_DEPTH = 3
 SPACE_TRANSLATION = {0xA0: " ", 0x202F: " ", 0x200B: "", 0xFEFF: ""}
+NO_OUTCOME = -1
 STRING_LIST = pa.list_(pa.string())
 
 Converter = Callable[[pa.ChunkedArray], pa.ChunkedArray]
@@ -173,9 +175,8 @@ def normalise_table(
     if not rows:
         return EVENTS.empty_table()
     fields = _Columns(table, layout)
-    word, message, clock = fields.read("kind"), fields.read("message"), fields.read("clock")
-    if layout.has_sequence:
-        message = _read_positions(fields)
+    word, clock = fields.read("kind"), fields.read("clock")
+    message = _read_positions(fields) if layout.has_sequence else fields.read("message")
     kind, has_id, has_clock = _to_kinds(word, layout.words), _valid_mask(message), _valid_mask(clock)
     if layout.has_sequence:  # a record without a verb is one that the consumer took
         kind[has_id & ~_valid_mask(word)] = DELIVER
@@ -208,8 +209,10 @@ def normalise_table(
     if time.null_count:
         unusable[_valid_mask(fields.read("time")) & ~_valid_mask(time)] |= UNUSABLE_BITS["time"]
     topic, partition = fields.read("channel"), fields.read("partition")
+    outcome = _read_outcomes(fields, is_failure)
     if layout.has_sequence:
         unusable |= _mark_missing_streams(fields, kind, topic, partition)
+        unusable[(outcome == Outcome.UNCLEAR) & has_id] |= UNUSABLE_BITS["status"]
     other_word = pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None)
     columns = {
         "execution": execution,
@@ -230,7 +233,8 @@ def normalise_table(
         "key": _read_keys(fields, text, topic),
         "instance": _read_instances(fields),
         "end": _read_ends(fields, time),
-        "failed": _read_failures(fields, is_failure),
+        "failed": pa.array(outcome == Outcome.FAILURE, mask=outcome == NO_OUTCOME),
+        **(_read_identities(fields) if layout.has_sequence else {}),
         **{name: fields.read(name) for name in ("group", "service", "namespace", "trace") if fields.has(name)},
     }
     # Empty columns are left out, so that they share their memory.
@@ -314,11 +318,48 @@ def _read_ends(fields: _Columns, time: pa.ChunkedArray) -> pa.ChunkedArray | Non
     return pc.coalesce(*ends) if ends else None
 
 
-def _read_failures(fields: _Columns, is_failure_line: Any) -> pa.ChunkedArray | None:
-    """Return whether each row reports a failure, by its verb or its status; null where it says nothing."""
-    reports = [pa.array(is_failure_line, mask=~is_failure_line)] if is_failure_line.any() else []
-    reports += [_to_failures(name, _to_trimmed_strings(fields.table[name])) for name in fields.names("status")]
-    return pc.coalesce(*reports) if reports else None
+def _read_outcomes(fields: _Columns, is_failure_line: Any) -> Any:
+    """Return the `Outcome` of each row, by its verb and its status fields; `NO_OUTCOME` where they say nothing."""
+    outcome = np.where(is_failure_line, np.int8(Outcome.FAILURE), np.int8(NO_OUTCOME))
+    for meaning, worst in (("status", Outcome.FAILURE), ("possible_status", Outcome.UNCLEAR)):
+        for name in (name for name in fields.names(meaning) if fields.table[name].null_count < len(outcome)):
+            values = _to_comparable_strings(fields.table[name])
+            distinct = pc.unique(values)
+            found = [min(read_outcome(name, value), worst) if value else NO_OUTCOME for value in distinct.to_pylist()]
+            outcome = np.maximum(outcome, np.array(found, np.int8)[pc.index_in(values, distinct).to_numpy()])
+    return outcome
+
+
+def _read_identities(fields: _Columns) -> dict[str, pa.ChunkedArray | None]:
+    """Return the columns `content` and `details`. A row with a message id needs nothing else."""
+    id, content, details = (_join_named_values(fields, meaning) for meaning in IDENTITY_MEANINGS)
+    if id is None:
+        return {"content": content, "details": details}
+    has_id = pc.not_equal(id, "")
+    return {"content": pc.if_else(has_id, id, content or ""), "details": pc.if_else(has_id, "", details or "")}
+
+
+def _join_named_values(fields: _Columns, meaning: str) -> pa.ChunkedArray | None:
+    """Join each row's values with their names, so that logs with different fields can be compared."""
+    parts = []
+    for name in fields.names(meaning):
+        values = _to_comparable_strings(fields.table[name])
+        if pc.any(pc.ends_with(values, ".0")).as_py():  # a spreadsheet or a JSON library may add it
+            values = pc.replace_substring_regex(values, r"\.0$", "")
+        label = "" if meaning == "message" else name  # two services may have different names for the id
+        parts.append(pc.fill_null(pc.binary_join_element_wise(f"\x1e{label}", values, "\x1f"), ""))
+    return pc.binary_join_element_wise(*parts, "") if parts else None
+
+
+def _to_comparable_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Like `_to_trimmed_strings`, also for bytes that are no text, and with fractions spelled as in JSON."""
+    if not pa.types.is_floating(column.type):
+        with suppress(pa.ArrowInvalid, pa.ArrowNotImplementedError):
+            return _to_trimmed_strings(column)
+    values = (
+        value.decode(errors="backslashreplace") if type(value) is bytes else value for value in column.to_pylist()
+    )
+    return _to_trimmed_strings(pa.chunked_array([_to_arrow_array(list(values), "content")]))
 
 
 def _to_time_unit(durations: pa.ChunkedArray, name: str, times: pa.ChunkedArray) -> pa.ChunkedArray:
@@ -326,18 +367,6 @@ def _to_time_unit(durations: pa.ChunkedArray, name: str, times: pa.ChunkedArray)
     suffix = re.search(r"[mun]?s$", name.lower().rstrip(")]"))
     per_second = units_per_second(pc.max(times).as_py() or 0)
     return pc.multiply(durations, SECONDS_PER_UNIT[suffix[0]] * per_second) if suffix else durations
-
-
-def _to_failures(name: str, values: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Return whether each status says that a handler failed: `status=error`, `ok=false`, or any `error`."""
-    values, name = pc.utf8_lower(values), normalise_name(name)
-    if name in ("error", "failed", "err", "exception"):
-        is_failed = pc.invert(pc.is_in(values, pa.array(["false", "0", "none", "null", "nil", "no", "-"])))
-    else:
-        negations = ["false", "0", "no"] if name in ("ok", "success") else ["false"]  # `status=0` is a success
-        is_failed = pc.is_in(values, pa.array([*FAILURE_WORDS, *negations]))
-        is_failed = pc.or_(is_failed, pc.match_substring_regex(values, r"^5\d\d$"))  # as in HTTP
-    return pc.if_else(pc.is_valid(values), is_failed, None)
 
 
 def _valid_mask(column: pa.ChunkedArray) -> Any:

@@ -11,8 +11,10 @@ UNNAMED_CONSUMER = "the consumer"
 LEVEL_NAMES = ("level", "levelname", "severity")
 _LOG_POSITION = re.compile(r".*(?:offset|lsn|scn)|pos|position")
 _COUNTER = re.compile(r".*(?:version|revision|sequence|sequenceno|sequencenumber|seqno|seqnum|eventnumber)|seq")
+_TIE_BREAKER = re.compile(r"i|inc|increment|ord|ordinal|counter|logical|.*(?:index|idx|nanos|nsec|serialno)")
 _CONSUMER_TIME = re.compile(r"(?:(applied|processed|handled)|(consumed))(?:at|on|time|timestamp|ts)(?:ms|utc)?")
 """Leaves out `received_at` and `delivered_at`, which often tell of goods, and `processing_time`, a duration."""
+_SUBPOSITIONS = {"sequencenumber": "subsequencenumber", "t": "i", "seconds": "nanos"}
 _DEBEZIUM_CONSTANTS = ("source.version", "source.sequence", "schema.version")
 """The release of the connector, a pair of positions in a string, and the version of the schema."""
 
@@ -37,6 +39,19 @@ def counts_within_partition(name: str, has_key: bool) -> bool:
 def is_log_position(name: str) -> bool:
     """Return whether a field counts within a partition or a database's log, and not for each key as a version does."""
     return bool(_LOG_POSITION.fullmatch(_last_word(name)))
+
+
+def is_counter(name: str) -> bool:
+    """Return whether a field gives each message a number of its own, as an offset or a version does, unlike a time."""
+    return is_offset(name) or bool(_COUNTER.fullmatch(_last_word(name)))
+
+
+def find_finer_position(name: str, examples: Mapping[str, Any]) -> str | None:
+    """Return another field that may order the records with one position, given one value of each field."""
+    outer = name.rpartition(".")[0]
+    numbers = {other: value for other, value in examples.items() if other != name and str(value)[:200].isdigit()}
+    beside = (other for other in numbers if other.rpartition(".")[0] == outer)
+    return next((other for other in beside if _TIE_BREAKER.fullmatch(_last_word(other))), guess_sequence_field(numbers))
 
 
 def guess_sequence_field(examples: Mapping[str, Any]) -> str | None:
@@ -91,7 +106,7 @@ def is_record_timestamp(name: str, names: Iterable[str]) -> bool:
     topic and partition kafkajs keeps outside its `message`. Beside a log level, the timestamp is the logger's.
     """
     outer, word = name.rpartition(".")[0], _last_word(name)
-    beside = {_last_word(other) for other in names if other.rpartition(".")[0] == outer}
+    beside = {_last_word(other) for other in names if other.rpartition(".")[0] == outer and other[:1] != "("}
     if name.startswith("("):  # the time before a line
         return False
     if word in ("ts", "timestamp") and f"{word}type" in beside:
@@ -103,10 +118,13 @@ def is_record_timestamp(name: str, names: Iterable[str]) -> bool:
 def find_subposition(name: str, names: Iterable[str]) -> list[str]:
     """Return the field that orders the records of one position, in a list.
 
-    Those are the rows of one statement in MySQL's log, or the records that a producer has aggregated for Kinesis.
+    Those are the rows of one statement in MySQL's log, the records that a producer has aggregated for Kinesis, or
+    those of one second in a timestamp of MongoDB or Protocol Buffers.
     """
     outer, word = name.rpartition(".")[0], _last_word(name)
-    wanted = "row" if name.endswith("source.pos") else "subsequencenumber" if word == "sequencenumber" else None
+    wanted = "row" if name.endswith("source.pos") else _SUBPOSITIONS.get(word)
+    if word == "t" and not outer:  # a logger's time
+        return []
     return [other for other in names if other.rpartition(".")[0] == outer and _last_word(other) == wanted][:1]
 
 

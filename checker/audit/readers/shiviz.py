@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from precede.checker.spark.remote_files import LogPath
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from .encodings import is_status_line
+from .failure_fields import is_error_field, is_level_field
 from .fields import FIELD_NAMES, STANDARD_LAYOUT, FieldLayout, Record, guess_key_field
 from .records import Entry, Skipped, skip_line
 from .regex_process import run_regex
@@ -105,10 +106,18 @@ def parser_layout(parser: Parser, key: str | None, words: Vocabulary) -> FieldLa
     return FieldLayout(fields | {"key": keys}, words)
 
 
-def add_sequence_group(layout: FieldLayout, name: str, has_key: bool) -> FieldLayout:
+def add_sequence_group(layout: FieldLayout, name: str, has_key: bool, parser: Parser | None = None) -> FieldLayout:
     """Return the layout of a parser for --sequence, which names one of its groups."""
     field = GROUP_FIELDS.get(name, name)
-    fields = {**layout.fields, "sequence": [field], "message": [], "clock": []}
+    groups = [group for group in re.compile(parser[0] if parser else "").groupindex if group != name]
+    failures = [group for group in groups if is_error_field(group) or is_level_field(group)]
+    fields = {
+        **layout.fields,
+        "sequence": [field],
+        "message": ["message"] if "id" in groups else [],  # a group `message` may well be the logger's text
+        "clock": [],
+        "status": [*layout.fields.get("status", ()), *failures],
+    }
     if not counts_within_partition(name, has_key):
         fields["partition"] = []
     examples = {one: "" for names in fields.values() for one in names if one not in ("execution", "text")}

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from .fields import FAILURE_WORDS
+from .failure_fields import FAILURE_WORDS
 from .span_conventions import CONSUMING, OFFSETS, PRODUCING, ROUTING_KEYS, Attributes, find_operation, find_value
 from .span_formats import CLIENT, CONSUMER, PRODUCER, SERVER, Span
 from .span_survey import Process, Service, SpanFacts

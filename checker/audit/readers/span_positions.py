@@ -43,6 +43,7 @@ def _describe_records(graph: SpanGraph, span: Span) -> Iterator[Record]:
             "group": graph.value("group", span.attributes),
             "channel": "/".join(filter(None, (graph.topic(link, span.attributes), partition))) or None,
             "key": graph.value("key", link, span.attributes),
+            "content": graph.value("message", link, span.attributes),
             "failed": graph.has_failed(span),
             "time": span.start / 1e9,
             "file": span.file,

@@ -66,7 +66,8 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
     order = ["time", "file", "line"] if rules.order == "time" else ["file", "line"]
     table = table.sort_by([(name, "ascending") for name in order])
     rank, numbers = rank_positions(table["value"])
-    codes = {name: dictionary_encode(table[name])[1] + 1 for name in ("consumer", "replica", "stream", "key", "file")}
+    columns = ("consumer", "replica", "stream", "key", "file", "identity")
+    codes = {name: dictionary_encode(table[name])[1] + 1 for name in columns}
     usable = _Records(table, rank, codes).select(rank >= 0)
     records = usable.select(usable.codes["key"] > 0) if rules.key else usable
     counts.records = len(records.rank)
@@ -85,6 +86,10 @@ def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) ->
     lane = records.number_lanes(rules.lane_columns)
     counts.lanes = int(lane.max()) + 1
     counts.pairs = int(combine(lane, records.rank).max()) + 1 - counts.lanes
+    message = records.rank
+    if records.varies("identity"):
+        message = combine(records.rank, records.codes["identity"])
+        counts.ties = int(combine(lane, message).max()) + 1 - counts.lanes - counts.pairs
     has_replicas = records.number_lanes(["consumer", "replica"]).max() > records.number_lanes(["consumer"]).max()
     kind, other = np.full(counts.records, NO_FINDING), np.zeros(counts.records, np.int64)
     has_files, has_streams, has_consumers = map(records.varies, ("file", "stream", "consumer"))
@@ -93,6 +98,8 @@ def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) ->
         if rules.watches_times and not counts.has_contrary_times:
             counts.has_contrary_times = _has_falling_times(lane, records.table["time"].to_numpy())
         same, highest = _find_predecessors(lane, records.rank)
+        if message is not records.rank:
+            same, _ = _find_predecessors(lane, message)
         is_repeat = same < np.arange(counts.records)
         found = [(REGRESSION, ~is_repeat & (records.rank[highest] > records.rank), highest)]
         if comparison.finds_repeats and not (comparison.doubt and rules.allow_repeats):

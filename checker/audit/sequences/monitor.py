@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import OrderedDict, deque
+from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Iterable, Iterator
 from copy import deepcopy
 from dataclasses import replace
@@ -31,6 +31,7 @@ from ..readers.records import build_events_table
 from ..sources import Log
 from ..stream import decode_lines, parse_lines
 from .check import build_finding, check_records, gaps_error
+from .field_summary import describe_fields
 from .mixed_logs import list_stream_fields
 from .positions import Position, parse_position
 from .records import list_delivering_processes, note_guesses, select_records
@@ -58,31 +59,41 @@ class _Seen(NamedTuple):
 
 
 class _Lanes:
-    """The highest position of the `window` latest lanes, and the first records of the `window` latest positions."""
+    """The highest position of the `window` latest lanes, and the first records of the `window` latest messages."""
 
     def __init__(self, columns: tuple[str, ...], window: int) -> None:
         self.columns, self.window = columns, window
         self.highest: OrderedDict[Lane, _Seen] = OrderedDict()
-        self.first: OrderedDict[tuple[Lane, Position], Row] = OrderedDict()
+        self.first: OrderedDict[tuple[Lane, Position, str], Row] = OrderedDict()
+        self.messages: Counter[tuple[Lane, Position]] = Counter()  # how many of those have each position
         self.latest: dict[Lane, float] = {}  # the last time of each lane in `highest`
         self.has_forgotten_lanes = self.has_falling_times = False
 
-    def add(self, seen: _Seen) -> tuple[Row | None, _Seen | None]:
-        """Add a record. Return the earlier one of its lane with its position, and that with the highest position."""
+    def add(self, seen: _Seen) -> tuple[Row | None, _Seen | None, bool]:
+        """Add a record. Return the earlier one of its lane with its message, that with the highest position, and
+        whether the lane has had its position."""
         lane = tuple(seen.record[name] for name in self.columns)
-        highest, same = self.highest.pop(lane, None), self.first.get((lane, seen.position))
+        message = (lane, seen.position, seen.record["identity"])
+        highest, same = self.highest.pop(lane, None), self.first.get(message)
+        is_known = (lane, seen.position) in self.messages
+        self.messages[lane, seen.position] += same is None
         self.highest[lane] = highest if highest and highest.position >= seen.position else seen
-        self.first.setdefault((lane, seen.position), seen.record)
+        self.first.setdefault(message, seen.record)
         if (time := seen.record["time"]) is not None:
             self.has_falling_times |= time < self.latest.get(lane, time)
             self.latest[lane] = time
         if len(self.first) > self.window:
-            self.first.popitem(last=False)
+            forgotten = self.first.popitem(last=False)[0][:2]
+            self.messages[forgotten] -= 1
+            if not self.messages[forgotten]:
+                del self.messages[forgotten]
         if len(self.highest) > self.window:
             oldest, _ = self.highest.popitem(last=False)
             self.latest.pop(oldest, None)
             self.has_forgotten_lanes = True
-        return highest.record if highest and highest.position == seen.position else same, highest
+        if highest and highest.position == seen.position:
+            return highest.record if highest.record["identity"] == seen.record["identity"] else same, highest, True
+        return same, highest, is_known
 
 
 class _Gaps:
@@ -176,13 +187,15 @@ class SequenceMonitor:
     def _compare(self, seen: _Seen) -> Iterator[tuple[SequenceFinding, str | None]]:
         """Add a record to each comparison, and yield its findings with the comparison's doubt."""
         for comparison, lanes in self.lanes.items():
-            same, highest = lanes.add(seen)
+            same, highest, is_known = lanes.add(seen)
             self.counts.has_contrary_times |= self.rules.watches_times and lanes.has_falling_times
             if comparison.columns == self.rules.lane_columns:
                 if highest is None:
                     self.counts.lanes += 1
-                elif same is None:
+                elif not is_known:
                     self.counts.pairs += 1
+                elif same is None:
+                    self.counts.ties += 1
             if same and comparison.finds_repeats:
                 yield build_finding(REPEAT, seen.record, same), comparison.doubt
             elif not same and highest and highest.position > seen.position:
@@ -285,6 +298,7 @@ def follow_sequences(
     outcome, doubts = SequenceOutcome(rules, monitor.counts, [name]), []
     delivering: set[str] = set()
     unfiltered: SequenceMonitor | None = None  # starts with the first record that a guess leaves out
+    detailed: SequenceMonitor | None = None  # starts with the first field that may or may not be the message's
     try:
         for lines in decode_lines(chunks, name):
             if lines and (events := parser.parse(lines)):
@@ -298,6 +312,11 @@ def follow_sequences(
                     all_records, _ = select_records(events, outcome.rules.without_filters(), sorted(delivering))
                     for record in all_records.to_pylist():
                         unfiltered.observe(record)
+                if detailed or parser.stats.log.form.layout.fields.get("details"):
+                    detailed = detailed or monitor.fork()
+                    detailed.set_rules(outcome.rules.with_details())
+                    for record in select_records(events, detailed.rules, sorted(delivering))[0].to_pylist():
+                        detailed.observe(record)
                 for record in records.to_pylist():
                     monitor.observe(record)
         parser.require_fields()
@@ -306,6 +325,8 @@ def follow_sequences(
     monitor.close_gaps()
     outcome.by_time = monitor.check_by_time() if monitor.counts.has_contrary_times else None
     outcome.time_field = next(iter(parser.stats.log.form.layout.sampled_fields("time")), None)
+    outcome.fields = describe_fields([parser.stats], reading)
+    outcome.detailed = detailed.counts if detailed and monitor.counts.copies else None
     doubts += parser.list_late_fields(rules)
     if unfiltered:
         unfiltered.close_gaps()

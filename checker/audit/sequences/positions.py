@@ -18,6 +18,7 @@ _WHOLE_NUMBER = re.compile(r"([+-]?\d+)(?:[.,]0)?", re.ASCII)  # a spreadsheet m
 _HEXADECIMAL = re.compile(r"0x[0-9A-F]+", re.IGNORECASE | re.ASCII)
 _POSTGRES_LSN = re.compile(r"([0-9A-F]{1,8})/([0-9A-F]{1,8})", re.IGNORECASE)
 _SQL_SERVER_LSN = re.compile(r"[0-9A-F]{8}:[0-9A-F]{8}:[0-9A-F]{4}", re.IGNORECASE)
+_BSON_TIMESTAMP = re.compile(r'\{"\$timestamp": \{"t": (\d+), "i": (\d+)\}\}', re.ASCII)
 _TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:.*", re.ASCII)
 _NUMBERED = re.compile(r"(?:[A-Za-z][A-Za-z_-]*+\.?)?(\d++(?>[-:/]\d++)*+)", re.ASCII)
 """Matches `v7`, Redis' `1700000000000-3`, Pulsar's `12:5:0`, and MySQL's `mysql-bin.000003/154`."""
@@ -42,6 +43,8 @@ def parse_position(text: str) -> Position | None:
         return (int(found[1], 16) << 32 | int(found[2], 16),)
     if _SQL_SERVER_LSN.fullmatch(text):
         return tuple(int(part, 16) for part in text.split(":"))
+    if found := _BSON_TIMESTAMP.fullmatch(text):
+        return (int(found[1]), int(found[2]))
     if _TIMESTAMP.fullmatch(text):
         with suppress(ValueError, OverflowError):
             time = datetime.fromisoformat(text)

@@ -102,12 +102,14 @@ def _build_records(events: pa.Table, rules: SequenceRules) -> pa.Table:
     replica = pc.coalesce(events["group"], join_with_slash(events["process"], events["instance"]))
     run = pc.if_else(pc.equal(events["execution"], ""), None, events["execution"])
     scope = join_with_slash(run, events["namespace"])
+    identity = ("content", "details") if rules.compares_details else ("content",)
     columns = {
         "consumer": join_with_slash(scope, consumer),
         "replica": join_with_slash(scope, replica),
         "stream": join_with_slash(events["channel"], events["sender"]),
         "key": events["key"] if rules.key else pa.nulls(events.num_rows, pa.string()),
         "value": events["message"],
+        "identity": pc.binary_join_element_wise(*(pc.fill_null(events[name], "") for name in identity), ""),
         **{name: events[name] for name in ("time", "file", "line")},
     }
     return pa.table(columns, schema=RECORDS)

@@ -14,8 +14,10 @@ from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.formats.audit import SEQUENCE_AUDIT
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
+from ..readers.sequence_fields import is_counter, is_log_position
 from ..report import MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..tables import list_some, shorten
+from .field_summary import FieldSummary
 from .records import LEFT_OUT
 from .rules import GAP, KINDS, REGRESSION, REPEAT, UNDECIDED, SequenceCounts, SequenceFinding, SequenceRules
 
@@ -46,6 +48,10 @@ LEFT_OUT_HINTS = {
 """The remedy for each cause of `LEFT_OUT` that makes the audit incomplete."""
 
 
+def _list_fields(names: Sequence[str]) -> str:
+    return list_some([f"`{shorten(name)}`" for name in names], MAX_SHOWN_EXAMPLES)
+
+
 @dataclass
 class SequenceOutcome:
     """The counts of an engine, with what is known about the logs. `files` has their names, by number."""
@@ -67,6 +73,9 @@ class SequenceOutcome:
     """If the times contradict the lines: the counts in the order of the times, unless the log was too long for that."""
     unfiltered: SequenceCounts | None = None
     """The counts if no record is left out for one of `rules.guessed_causes`."""
+    detailed: SequenceCounts | None = None
+    """The counts if messages also differ by `fields.details`; None if that can make no difference."""
+    fields: FieldSummary = field(default_factory=FieldSummary)
 
     @property
     def _gaps_rest_on_guess(self) -> bool:
@@ -81,6 +90,52 @@ class SequenceOutcome:
     def _regressions_rest_on_order(self) -> bool:
         has_none_by_time = self.counts.has_contrary_times and not (self.by_time and self.by_time.findings[REGRESSION])
         return bool(self.counts.findings[REGRESSION]) and has_none_by_time
+
+    @property
+    def _repeats_rest_on_details(self) -> bool:
+        """Whether the repeats are mere ties if the details belong to the messages."""
+        return bool(self.detailed and not (self.detailed.findings[REPEAT] or self.detailed.findings[REGRESSION]))
+
+    @property
+    def _repeats_may_be_retries(self) -> bool:
+        """Whether enough attempts may have failed to explain all repeats."""
+        return self.counts.findings[REPEAT] <= self.fields.unclear_attempts
+
+    def _list_identity_doubts(self) -> Iterator[str]:
+        """Yield the doubts about records with equal positions."""
+        counts, other, fields, name = self.counts, self.detailed, self.fields, shorten(self.rules.field)
+        remedy = "give --field message=NAME for the id of a message, or --field message= if the position identifies it"
+        if other and (other.ties > counts.ties or other.count_disorder(True) > counts.count_disorder(True)):
+            yield (
+                f"records with one `{name}` differ in fields that may be the message's or the consumer's "
+                f"({_list_fields(fields.details)}), so they may be repeats or new messages; {remedy}"
+            )
+        is_specific = is_counter(self.rules.field) or is_log_position(self.rules.field) or fields.names_message
+        if self.rules.allow_repeats and counts.copies and not (is_specific or fields.identity or fields.details):
+            yield f"no field shows whether the records with one `{name}` are repeats or new messages; {remedy}"
+        ties = (
+            f"different messages have the same `{name}`, so their order was not checked ({counted(counts.ties, 'tie')})"
+        )
+        if counts.ties and is_counter(self.rules.field):  # it should not happen, unlike equal times
+            yield f"{ties}; if it counts for each key or topic, name that field with --key or --field; else {remedy}"
+        elif counts.ties and fields.finer_position:
+            yield f"{ties}; `{shorten(fields.finer_position)}` may order them: give that or a finer field to --sequence"
+
+    def _list_failure_doubts(self) -> Iterator[str]:
+        """Yield a doubt if a repeat may be the retry of an attempt that is not known to have failed."""
+        counts, fields = self.counts, self.fields
+        if not counts.findings[REPEAT] or REPEAT in self.violating_kinds:
+            return
+        remedy = "log the outcome in the record of each attempt, and give --field status=NAME"
+        if fields.unclear_attempts:
+            yield (
+                f"{counted(fields.unclear_attempts, 'record')} may report a failure, by a warning or an unknown status "
+                f"({_list_fields(fields.failure)}), so a repeat may be a retry; {remedy}, or --field status= if none "
+                "failed"
+            )
+        # Unlike a status, an error may be logged on a line of its own, after the attempt's record.
+        elif counts.left_out["failure_lines"] or (counts.left_out["failed"] and not fields.has_outcomes):
+            yield f"some lines report a failure, so a repeat may be a retry that came too late; {remedy}"
 
     def _list_order_doubts(self) -> list[str]:
         """Return a doubt if the order of the lines and that of the times give different answers."""
@@ -126,7 +181,7 @@ class SequenceOutcome:
         """The kinds of findings that occur and are violations."""
         violates = {
             REGRESSION: not self._regressions_rest_on_order,
-            REPEAT: not self.rules.allow_repeats,
+            REPEAT: not (self.rules.allow_repeats or self._repeats_rest_on_details or self._repeats_may_be_retries),
             GAP: not (self._gaps_rest_on_guess or self._gaps_may_be_filled),
         }
         return [kind for kind in violates if violates[kind] and self.counts.findings[kind]]
@@ -142,17 +197,18 @@ class SequenceOutcome:
     def shared_positions(self) -> int:
         """The records whose position another replica of their consumer had first. They are not taken as repeats."""
         counts = self.counts
-        return max(0, counts.records - counts.lanes - counts.pairs - counts.findings[REPEAT])
+        return max(0, counts.copies - counts.findings[REPEAT])
 
     def list_doubts(self) -> list[str]:
         """Return the reasons why not everything was checked, each with its remedy."""
         counts, left_out = self.counts, self.counts.left_out
         doubts = [*self.read_doubts, *(UNDECIDED_HINTS[cause] for cause in sorted(counts.undecided_by))]
         doubts += [*self._list_order_doubts(), *self._list_filter_doubts()]
-        if left_out["failure_lines"] and self.rules.allow_repeats and counts.findings[REPEAT]:
+        doubts += [*self._list_failure_doubts(), *self._list_identity_doubts()]
+        if counts.has_equal_times:
             doubts.append(
-                "some lines report a failure, so a repeat may be a retry that came too late; log the outcome in the "
-                "record of each attempt, and give --field status=NAME"
+                "records with different positions have the same time, and the rows of a Spark DataFrame have no "
+                'order; name a finer time with field={"time": NAME}, or sort the DataFrame and give order="lines"'
             )
         for cause, remedy in LEFT_OUT_HINTS.items():
             if left_out[cause]:
@@ -214,9 +270,12 @@ class SequenceOutcome:
         )
         if counts.findings[REPEAT]:
             text += f"; {counted(counts.findings[REPEAT], 'repeat')} allowed"
+            text += "" if self.fields.identity or self.fields.details else " (known only by the position)"
         omitted = [
             f"{label} ({counts.left_out[cause]:,})" for cause, label in LEFT_OUT.items() if counts.left_out[cause]
         ]
+        if counts.ties:
+            omitted.append(f"the order of different messages with one position ({counted(counts.ties, 'tie')})")
         if self.shared_positions:
             omitted.append(f"repeats between replicas or files ({self.shared_positions:,})")
         if self.time_field and not (self.rules.order or self.rules.watches_times):
@@ -248,10 +307,22 @@ class SequenceResult(AuditResult):
         yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in doubts[:MAX_SHOWN])
         lines = [*self._format_advice(), *(line for kind in KINDS for line in self._format_kind(kind)), ""]
         lines += format_logs_read(outcome.logs, MAX_SHOWN)
+        lines += self._format_interpretation()
         if outcome.engine != "one process":
             lines.append(f"audited by {outcome.engine}")
         lines += (f"note: {note[:300]}" for note in outcome.notes[:MAX_SHOWN])
         yield from (Text(printable(line)) for line in lines)
+
+    def _format_interpretation(self) -> Iterator[str]:
+        """Yield how failed attempts and equal positions were read, and how to change that."""
+        counts, fields = self.outcome.counts, self.outcome.fields
+        if failed := counts.left_out["failed"]:
+            by = f", by {_list_fields(fields.failure)}" if fields.failure else ""
+            yield f"{counted(failed, 'failed attempt')} left out{by} (--field status=NAME or --field status= overrides)"
+        if counts.ties or counts.copies:
+            by = f"agree in {_list_fields(fields.identity)}" if fields.identity else "have one position"
+            ties = f"; {counted(counts.ties, 'tie')} between different messages" if counts.ties else ""
+            yield f"records are the same message if they {by} (--field message=NAME overrides){ties}"
 
     def _format_advice(self) -> Iterator[str]:
         outcome, counts = self.outcome, self.outcome.counts
@@ -293,6 +364,7 @@ class SequenceResult(AuditResult):
             evaluated=counts.pairs,
             regressions=counts.findings[REGRESSION],
             repeats=counts.findings[REPEAT],
+            ties=counts.ties,
             gaps=counts.findings[GAP] if outcome.rules.gaps else None,
             missing=counts.missing if outcome.rules.gaps else None,
             undecided=counts.findings[UNDECIDED],

@@ -4,8 +4,11 @@ A *record* is one message that a consumer took, with its *position*: an offset, 
 set of records whose positions must rise, such as those of one consumer, partition and key. Within a lane, in the order
 (file, line), or (time, file, line) with --order time, a record is
 
-- a *repeat* if an earlier record has the same position;
+- a *repeat* if an earlier record has the same position and is the same message (see `readers.message_fields`);
 - else a *regression* if an earlier record has a higher position.
+
+A record that is no repeat, although its lane has had its position, is also a *tie*: the positions do not say in which
+order the two messages belong.
 
 Example: of the positions 0, 2, 1, 2, 5, the third is a regression and the fourth a repeat. A *gap* is a run of whole
 numbers that lies between the lowest and the highest position of a lane and never occurs in it, here 3 to 4.
@@ -38,6 +41,7 @@ RECORDS = pa.schema(
         ("stream", pa.string()),  # topic, partition and sender, as far as positions count within them; or null
         ("key", pa.string()),  # null without --key
         ("value", pa.string()),  # the position as the log spells it
+        ("identity", pa.string()),  # equal for the records of one message
         ("time", pa.float64()),
         ("file", pa.int32()),
         ("line", pa.int64()),
@@ -72,6 +76,10 @@ class SequenceRules(NamedTuple):
     """The causes for which no record is left out."""
     watches_times: bool = False
     """Whether no --order is given, and the records have times that may tell when the consumer took them."""
+    compares_details: bool = False
+    """Whether messages also differ by the fields that may be the consumer's own."""
+    has_row_order: bool = True
+    """Whether the lines order the records with equal times. The rows of a Spark DataFrame do not."""
 
     def list_comparisons(
         self, has_files: bool, has_replicas: bool, has_streams: bool, has_consumers: bool
@@ -95,6 +103,10 @@ class SequenceRules(NamedTuple):
     def without_filters(self) -> SequenceRules:
         """Return the rules under which the fields behind `guessed_causes` are part of the data."""
         return self._replace(ignored_causes=self.guessed_causes)
+
+    def with_details(self) -> SequenceRules:
+        """Return the rules under which all fields that may belong to a message do."""
+        return self._replace(compares_details=True, gaps=False)
 
     def by_time(self) -> SequenceRules:
         """Return the rules that seek regressions in the order of the times. Gaps are the same in any order."""
@@ -153,6 +165,15 @@ class SequenceCounts:
     """With `SequenceRules.watches_times`: whether the times fall somewhere within a lane of some comparison."""
     left_out: Counter[str] = field(default_factory=Counter)
     """The number of events that are no records, by the causes of `records.LEFT_OUT`."""
+    ties: int = 0
+    """The sum over all lanes of their number of distinct messages minus that of distinct positions."""
+    has_equal_times: bool = False
+    """Without `SequenceRules.has_row_order`: whether two positions of a lane have the same time."""
+
+    @property
+    def copies(self) -> int:
+        """The records of a message that their lane has had."""
+        return self.records - self.lanes - self.pairs - self.ties
 
     def count_disorder(self, allow_repeats: bool) -> int:
         """Return the number of records that are, or may be, out of order."""

@@ -11,6 +11,7 @@ from ..read_stats import STATS_COLUMNS, LogSurvey
 from ..readers.detection import SPANS
 from ..sources import ReadOptions, detect_logs, read_all, read_spans
 from .check import check_records
+from .field_summary import describe_fields
 from .mixed_logs import list_field_doubts, share_stream_fields
 from .records import list_delivering_processes, note_guesses, select_records
 from .report import SequenceOutcome
@@ -27,6 +28,9 @@ def audit_sequences(
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
     # A consumer's log may go on in another file, so files are not executions of their own here.
     logs = [replace(log, default="") for log in detect_logs(paths, reading)]
+    if cluster:
+        cluster.require_order(logs, rules.order)
+        rules = rules._replace(has_row_order=cluster.has_row_order(logs, rules.order))
     survey = LogSurvey(share_stream_fields(logs, rules), reading)
     if not rules.order and all(log.format == SPANS for log in survey.logs):
         rules = rules._replace(order="time")  # spans have absolute times, and are written when they end
@@ -55,13 +59,16 @@ def _check_all_readings(
     survey: LogSurvey, rules: SequenceRules, check: Callable[[SequenceRules], SequenceCounts]
 ) -> SequenceOutcome:
     """Check the records. Check them again by their times if these contradict the lines, and again with the records
-    that a guess left out unless a violation stands without them."""
+    that a guess left out unless a violation stands without them. If some seem to be the same message, check whether
+    that depends on the fields that may be the consumer's own."""
     counts = check(rules)
     outcome = build_outcome(survey, rules, counts)
     if counts.has_contrary_times:
         outcome.by_time = check(rules.by_time())
     if any(counts.left_out[cause] for cause in rules.guessed_causes) and set(outcome.violating_kinds) <= {GAP}:
         outcome.unfiltered = check(rules.without_filters()._replace(gaps=bool(counts.findings[GAP])))
+    if counts.copies and outcome.fields.details:
+        outcome.detailed = check(rules.with_details())
     return outcome
 
 
@@ -79,6 +86,7 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
         read_doubts=[*doubts, *list_field_doubts(read, rules), *reading.doubts],
         logs=[stats.as_json(files[stats.log.number]) for stats in survey.stats],
         notes=reading.notes,
+        fields=describe_fields(read, reading),
         key_field=None if rules.key else next(likely_keys, None),
         time_field=next((name for log in survey.logs for name in log.form.layout.sampled_fields("time")), None),
     )

@@ -218,8 +218,13 @@ AUDIT = Format(
         ),
         "executions[].not_compared": (
             Added[dict[str, int]],
-            "counts by cause: replicas, processes, batches (these three count pairs), "
+            "counts by cause: replicas, processes, batches, concurrent, unordered (these count pairs; the last, those "
+            "of one key whose sends have no causal order), "
             "overlaps, failed, unmatched, unhandled, keyless, unconsumed",
+        ),
+        "executions[].reversed_by_time": (
+            Added[int],
+            "with --key: deliveries ahead of a message of their key that was sent much earlier, without a causal order",
         ),
         "executions[].compares_clocks": (Added[bool], "whether different replicas were compared by their clocks"),
         "executions[].uncertain_spans": (
@@ -259,6 +264,8 @@ AUDIT = Format(
         "executions[].within_key.early": (int, "the early deliveries that overtook a message with the same key"),
         "executions[].within_key.findings": (int, "the deliveries that --key would report as early or racing"),
         "executions[].within_key.undecided": (int, "those that it would leave undecided"),
+        "executions[].within_key.unordered": (Added[int], "the pairs of one key whose sends have no causal order"),
+        "executions[].within_key.reversed": (Added[int], "the deliveries that --key would count in `reversed_by_time`"),
     },
 )
 
@@ -276,8 +283,9 @@ SEQUENCE_AUDIT = Format(
         "records": (int, "the records that were compared"),
         "lanes": (int, "their combinations of a consumer, a stream and a key"),
         "evaluated": (int, "the pairs of consecutive positions in all lanes"),
-        "regressions": (int, "records with a new position that is lower than an earlier one of their lane"),
-        "repeats": (int, "records with a position that their lane has had"),
+        "regressions": (int, "new messages with a position that is lower than an earlier one of their lane"),
+        "repeats": (int, "records with a position and a message that their lane has had"),
+        "ties": (Added[int], "new messages with a position that their lane has had; their order is not compared"),
         "gaps": (int | None, "runs of positions that a lane skips and never has; null without --gaps"),
         "missing": (int | None, "the positions in these gaps; null without --gaps"),
         "undecided": (int, "records that are out of order only if several files or topics continue each other"),

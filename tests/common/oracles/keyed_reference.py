@@ -35,8 +35,9 @@ def random_keyed_run(seed, messages=10):
 
 
 def check_keys(records, attempt="successful", skew=0):
-    """Return the keys with an early delivery, a race, and an undecided pair, and the number of ordered pairs."""
+    """Return the keys with an early delivery, a race and an undecided pair, and the ordered and unordered pairs."""
     known, past, keys, counting = {}, {}, {}, {}
+    sent, unordered = {r["id"]: r["time"] for r in records if r["event"] == "send"}, 0
     for r in records:
         own = known.setdefault(r["pod"], set())
         if r["event"] == "send":
@@ -51,6 +52,10 @@ def check_keys(records, attempt="successful", skew=0):
             continue
         error, is_ordered = 0 if a["pod"] == b["pod"] else skew, a["id"] in past[b["id"]]
         pairs += is_ordered
+        if not is_ordered and b["id"] not in past[a["id"]] and sent[a["id"]] < sent[b["id"]]:
+            unordered += 1
+            if sent[b["id"]] - sent[a["id"]] > skew + 1 and a["time"] - b["time"] > error:
+                found["undecided"].add(key)
         overlap = min(a["end"] - b["time"], b["end"] - a["time"])
         if overlap > error:
             found["race"].add(key)
@@ -58,7 +63,7 @@ def check_keys(records, attempt="successful", skew=0):
             found["early"].add(key)
         elif overlap > 0 or (is_ordered and b["time"] - a["end"] < error):
             found["undecided"].add(key)
-    return found, pairs
+    return found, pairs, unordered
 
 
 def to_ndjson(records):

@@ -1,0 +1,129 @@
+"""Recognise the fields by which a log says that an attempt to handle a message failed, and read their values.
+
+There are three sorts: a status (`outcome=failure`, `success=false`), an error that is absent or empty after a success
+(`err`, `error.message`), and a log level. The names and numbers are those of the Elastic Common Schema, OpenTelemetry,
+Serilog, pino, syslog and Python's `logging`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from enum import IntEnum
+
+from .vocabulary import says_failure
+
+LEVEL = "(level)"
+"""The pseudo-field for a warning or error level that a logger has put before a line."""
+RARE_FIELDS = (
+    "error",
+    "err",
+    "exception",
+    "exc_info",
+    "stack_trace",
+    "error_message",
+    "errorMessage",
+    "@x",
+    "@l",
+    LEVEL,
+)
+"""Fields that only failures have, so they are read even if the first records lack them."""
+FAILURE_WORDS = ("error", "err", "failed", "failure", "fail", "exception", "retry", "timeout", "nack", "rejected")
+SUCCESS_WORDS = ("ok", "success", "succeeded", "done", "processed", "handled", "ack", "true", "false")
+_ERROR_NAME = re.compile(
+    r"(?:has|is)?(?:errors?|err|exception|exc|failure|failed)(?:message|msg|text|type|class|code|kind|reason|info)?"
+    r"|stacktrace|traceback|thrown|throwable"
+)
+_LEVEL_NAME = re.compile(r"(?:log)?(?:level|lvl|severity)(?:name|text|no|number)?")
+_SUCCESS_NAMES = ("ok", "success", "successful", "succeeded", "issuccess")
+_NO_ERROR = ("false", "0", "0.0", "none", "null", "nil", "<nil>", "no", "-", "n/a", "nan", "undefined", "ok", "[]")
+_EMPTY_OBJECT = re.compile(r'\{(?:\s*+"[^"]*+": ?(?:null|""|false|0),?)*+\}')
+_ERROR_LEVELS = ("error", "err", "severe", "fatal", "ftl", "critical", "crit", "alert", "emerg", "emergency", "panic")
+_WARNING_LEVELS = ("warn", "warning", "wrn")
+_OTHER_LEVELS = (
+    "trace",
+    "debug",
+    "verbose",
+    "fine",
+    "finer",
+    "finest",
+    "info",
+    "information",
+    "notice",
+    "default",
+    "vrb",
+    "dbg",
+    "inf",
+)
+
+
+class Outcome(IntEnum):
+    """What a value says about an attempt. Of several values, the greatest counts."""
+
+    SUCCESS = 0
+    UNCLEAR = 1
+    FAILURE = 2
+
+
+def _split_name(name: str) -> list[str]:
+    return [re.sub(r"[\W_]", "", part) for part in name[:200].lower().split(".")]
+
+
+def is_error_field(name: str) -> bool:
+    """Return whether a field holds an error or a part of one, as `err` and `error.message` do."""
+    return name == "@x" or any(map(_ERROR_NAME.fullmatch, _split_name(name)))
+
+
+def is_level_field(name: str) -> bool:
+    """Return whether a field has a usual name for a log level."""
+    return name == "@l" or bool(_LEVEL_NAME.fullmatch(_split_name(name)[-1]))
+
+
+def is_success_field(name: str) -> bool:
+    """Return whether a field is true after a success."""
+    return _split_name(name)[-1] in _SUCCESS_NAMES
+
+
+def holds_levels(name: str, values: Iterable[str]) -> bool:
+    """Return whether all values are log levels. A `severity` of "high" or a `level` of 37 is part of the data."""
+    return all(_read_level(name, value.strip().lower()) is not None for value in values)
+
+
+def holds_outcomes(values: Iterable[str]) -> bool:
+    """Return whether values say only how handlers ended. Beside values such as "paid", "failed" is the order's."""
+    words = {value.strip().lower() for value in values}
+    return all(word in (*FAILURE_WORDS, *SUCCESS_WORDS, "unknown") or word.isdigit() for word in words)
+
+
+def read_outcome(name: str, value: str) -> Outcome:
+    """Return what the value of a status, error or level field says."""
+    word = value.lower()
+    if is_level_field(name) and (outcome := _read_level(name, word)) is not None:
+        return outcome
+    if is_error_field(name):
+        is_failed = not (word in _NO_ERROR or _EMPTY_OBJECT.fullmatch(word))
+    else:
+        negations = ("false", "0", "no") if is_success_field(name) else ("false",)  # `status=0` is a success
+        is_failed = word in (*FAILURE_WORDS, *negations) or bool(re.fullmatch(r"5\d\d", word))  # as in HTTP
+        if not is_failed and (says_failure(value) or word == "unknown"):  # "retrying", but also "ok_after_retry"
+            return Outcome.UNCLEAR
+    return Outcome.FAILURE if is_failed else Outcome.SUCCESS
+
+
+def _read_level(name: str, word: str) -> Outcome | None:
+    """Return what a log level says; None if the word is none. A warning may report a failure, or a slow success."""
+    if not re.fullmatch(r"[0-9]{1,2}", word):
+        levels = zip(Outcome, (_OTHER_LEVELS, _WARNING_LEVELS, _ERROR_LEVELS), strict=True)
+        return next((outcome for outcome, words in levels if word in words), None)
+    number, last = int(word), _split_name(name)[-1]
+    if last == "severitynumber":  # OpenTelemetry
+        warning, error = 13, 17
+    elif last == "levelno":  # Python
+        warning, error = 30, 40
+    elif number in range(10, 61, 10):  # pino and bunyan
+        warning, error = 40, 50
+    elif number < 8:  # syslog counts downwards, but other scales count upwards
+        return Outcome.UNCLEAR if number < 5 else Outcome.SUCCESS
+    else:
+        return None
+    return Outcome((number >= warning) + (number >= error))

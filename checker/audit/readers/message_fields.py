@@ -1,0 +1,75 @@
+"""Choose the fields that tell whether two records with one position are the same message, for --sequence.
+
+A message id settles that. Without one, the *content* does: the fields that belong to the message, such as its payload.
+The consumer's own fields, such as the attempt or the time of handling, are ignored. The remaining fields are *details*,
+which may be of either sort, so the audit checks whether its answer depends on them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from .failure_fields import is_error_field, is_level_field
+
+IDENTITY_MEANINGS = ("message", "content", "details")
+_ID = re.compile(r"(?:x|jms|amqp|sqs|kafka)?(?:message|msg|event|ce)(?:uu)?id|iddata")
+"""Matches the last one or two parts of a name. `iddata` is `_id._data`, the resume token of a change in MongoDB."""
+_PAYLOAD = re.compile(r"payload|value|body|data|content|after|before|fulldocument|updatedescription|documentkey")
+_CONTENT = re.compile(
+    r"id|uuid|key|op|(?:event|message|operation)?type|event(?:name)?|operation|action|state|name|title|email"
+    r"|amount|balance|price|quantity|qty|total|(?:order|account|customer|user|entity|aggregate)id"
+)
+_OWN = re.compile(
+    r".*(?:attempt|retry|retries|redeliver|receivecount|deliverycount|latency|duration|elapsed|thread|worker).*"
+    r"|(?:.*(?:receive|process|handle|consume|appli|logg|ingest|deliver|finish|start)e?d?)(?:at|on|time|timestamp|ts)"
+    r"(?:ms|utc)?|ts(?:ms|us|ns)?|time(?:stamp)?|tstype|timestamptype|took(?:ms)?|lag|try|tries|duplicate"
+    r"|deliverytag|deliveryid|receipthandle|ackid|pendingwebhooks|offset|partition|leaderepoch|broker"
+    r"|host(?:name)?|pod|pid|(?:trace|span|request)id|logger(?:name)?|caller"
+)
+_OWN_OBJECTS = ("source", "schema", "headers")
+"""A connector or a client writes these anew when it sends a message again."""
+_LOGGER_FIELDS = ("msg", "message", "text", "event", "name", "m", "mt", "i")
+"""In a record with a log level, these hold the text and the name of the logger."""
+
+
+def _split_name(name: str) -> list[str]:
+    return [re.sub(r"[\W_]", "", part) for part in name[:200].lower().split(".")]
+
+
+def _list_outer_names(name: str) -> list[str]:
+    return [name[: dot.start()] for dot in re.finditer(r"\.", name[:1000])]
+
+
+def find_message_id(names: Collection[str]) -> list[str]:
+    """Return the outermost field that can only be the id of a message, in a list. A plain `id` may be an entity's."""
+    found = [name for name in names if any(_ID.fullmatch("".join(_split_name(name)[-n:])) for n in (1, 2))]
+    return sorted(found, key=lambda name: name.count("."))[:1]
+
+
+def sort_content(values: Mapping[str, Mapping[int, Any]], unassigned: Collection[str]) -> tuple[list[str], list[str]]:
+    """Return the content and the details among the `unassigned` fields, given the `values` of all fields by row.
+
+    An object counts by its inner fields, and a string with JSON as a whole.
+    """
+    objects = {name for name, column in values.items() if any(isinstance(one, dict) for one in column.values())}
+    opened = objects & {outer for name in values for outer in _list_outer_names(name)}
+    has_logger = any(map(is_level_field, values)) or "@t" in values  # Serilog omits the usual level
+    content: list[str] = []
+    details: list[str] = []
+    for name in sorted(set(unassigned) - opened):
+        parts = _split_name(name)
+        is_in_string = any(outer in values and outer not in objects for outer in _list_outer_names(name))
+        if name.startswith("(") or is_in_string or any(part in _OWN_OBJECTS for part in parts[:-1]):
+            continue
+        is_own = bool(_OWN.fullmatch(parts[-1])) or is_error_field(name)
+        if any(map(_PAYLOAD.fullmatch, parts)):
+            (details if is_own else content).append(name)
+        elif has_logger and parts[-1] in _LOGGER_FIELDS:
+            continue
+        elif len(parts) == 1 and _CONTENT.fullmatch(parts[0]):
+            content.append(name)
+        elif not is_own:
+            details.append(name)
+    return content, details
