@@ -30,7 +30,8 @@ sweep = pytest.mark.slow
 def induct(model, **options):
     """Return the outcome of the induction alone: no search for a counterexample comes before it or after it."""
     outcome = Outcome(build_problem(model, sends=2, **options), seeds=1)
-    *_, strategy = choose_strategies(theorem._without_faults(outcome.question), (), lambda text: None)
+    problem = theorem._without_faults(outcome.question)
+    *_, strategy = choose_strategies(problem, (), lambda text: None, lambda: not problem.calls.model.direct)
     if isinstance(strategy, Unsupported):
         raise strategy
     attempt = theorem._ProofAttempt(outcome, (), 1, None, strategy.on_progress)
