@@ -54,7 +54,7 @@ from .network.houdini import NetworkSearch
 from .network.link_templates import find_batch_conjuncts
 from .network.redundant_fields import find_buffer_axis, find_collections, find_id_axis
 from .network.sampling import RELAY_RUNS, RUNS, IteratingObserver, explore_batches, observe_traffic, sample_protocol
-from .weak_order.houdini import WeakSearch
+from .weak_order.houdini import WeakSearch, needs_causal_order
 from .weak_order.sampling import WeakSamples, sample_weak
 from .weak_order.user_properties import WeakPropertyInterpreter
 
@@ -69,7 +69,7 @@ def choose_strategies(
     Raises UsageError for a channel that no theory covers.
     """
     model, properties = problem.calls.model, problem.properties
-    if "CausalOrder" in properties or (model.direct and "Minimality" not in properties):
+    if "CausalOrder" in properties or not needs_causal_order(problem):
         yield from _choose_by_model(problem, hints, on_progress)
     if "CausalOrder" in properties or (model.direct and model.semantic):
         return

@@ -37,6 +37,11 @@ OUTSTANDING_NOTE = (
 )
 
 
+def needs_causal_order(problem: Problem) -> bool:
+    """Return whether this search cannot take the place of one that proves CausalOrder, as a property or a lemma."""
+    return not problem.calls.model.direct or not {"CausalOrder", "Minimality"}.isdisjoint(problem.properties)
+
+
 class _PreparedPlan(NamedTuple):
     plan: Plan
     interpretations: dict[str, list[Interpretation]]
