@@ -78,12 +78,12 @@ def test_offered_functions_and_classes_keep_their_parameters_and_members():
 
 
 def test_a_renamed_function_of_a_module_that_stayed_warns():
-    from precede.checker.tlc import values
+    from precede.checker import tlc
 
-    old, new = next(iter(read_aliases()[values.__name__][1].items()))
-    with pytest.warns(DeprecationWarning, match=f"{old} is now {values.__name__}.{new}$"):
-        assert getattr(values, old) is getattr(values, new)
-    assert not hasattr(values, "no_such_name")
+    old, new = next(iter(read_aliases()[tlc.__name__][1].items()))
+    with pytest.warns(DeprecationWarning, match=f"{old} is now {tlc.__name__}.{new}$"):
+        assert getattr(tlc, old) is getattr(tlc, new)
+    assert not hasattr(tlc, "no_such_name")
 
 
 def test_the_modules_of_released_manuals_and_exported_programs_do_not_warn():

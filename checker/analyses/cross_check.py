@@ -52,13 +52,18 @@ from precede.checker.tlc import (
     run_tlc,
     trace_to_schedule,
 )
-from precede.checker.tlc.configuration import NO_DEADLOCK_CHECK, PROPERTY_OF, format_configuration, select_invariants
-from precede.checker.tlc.custom_specs import COARSER_MARKER, use_specification
-from precede.checker.tlc.process import OnProgress
-from precede.checker.tlc.report import describe_unmatched, format_comparison, format_simulation
-from precede.checker.tlc.supplied_checks import examine_module
-from precede.checker.tlc.transitions import describe_precede_path, describe_tlc_path
-from precede.checker.tlc.unmatched_fields import UnmatchedFields
+from precede.checker.tlc.common.process import OnProgress
+from precede.checker.tlc.cross_check.configuration import (
+    NO_DEADLOCK_CHECK,
+    PROPERTY_OF,
+    format_configuration,
+    select_invariants,
+)
+from precede.checker.tlc.cross_check.custom_specs import COARSER_MARKER, use_specification
+from precede.checker.tlc.cross_check.report import describe_unmatched, format_comparison, format_simulation
+from precede.checker.tlc.cross_check.supplied_checks import examine_module
+from precede.checker.tlc.cross_check.transitions import describe_precede_path, describe_tlc_path
+from precede.checker.tlc.cross_check.unmatched_fields import UnmatchedFields
 
 _lock = threading.RLock()
 

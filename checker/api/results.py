@@ -16,7 +16,7 @@ from precede.checker.support.verdicts import Verdict
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
-    from precede.checker.tlc.tla_trace import TlaTrace
+    from precede.checker.tlc.traces.tla_trace import TlaTrace
 
 
 def save_trace(trace: Trace | TlaTrace | None, path: str | Path | None) -> bool:

@@ -35,7 +35,7 @@ from .results import save_trace
 
 if TYPE_CHECKING:
     from precede.checker.analyses.cross_check import CrossCheck
-    from precede.checker.tlc.spec_result import SpecResult
+    from precede.checker.tlc.specs.spec_result import SpecResult
 
 DEFAULT_DEPTH = 100
 MAX_DEPTH = 60_000
@@ -196,9 +196,9 @@ def run_spec_check(options: SpecOptions, progress: ProgressLine | None = None) -
     """Let TLC check a specification. Raises a PrecedeError for a mistake that keeps TLC from starting its search."""
     from precede.checker.support.java import select_jar
     from precede.checker.tlc import Simulation
-    from precede.checker.tlc.spec_runner import run_specification, show_progress
-    from precede.checker.tlc.spec_setup import SpecRun
-    from precede.checker.tlc.tla_trace import MessageHints
+    from precede.checker.tlc.specs.spec_runner import run_specification, show_progress
+    from precede.checker.tlc.specs.spec_setup import SpecRun
+    from precede.checker.tlc.traces.tla_trace import MessageHints
 
     depth = options.depth or DEFAULT_DEPTH
     run = SpecRun(
@@ -239,8 +239,8 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     """Compare with TLC, let it take random walks, or write its input. Raises a PrecedeError for a mistake."""
     from precede.checker.analyses import cross_check
     from precede.checker.tlc import Simulation, list_temporal_formulas, require_expressible, require_symmetry
-    from precede.checker.tlc.configuration import require_specification
-    from precede.checker.tlc.custom_specs import read_modules
+    from precede.checker.tlc.cross_check.configuration import require_specification
+    from precede.checker.tlc.cross_check.custom_specs import read_modules
 
     is_supplied = any((options.generate, options.spec, options.write_spec)) or not cross_check.is_bundled(options.model)
     needs_states = is_supplied and options.simulate is None and options.scenario is None

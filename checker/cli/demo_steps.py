@@ -28,7 +28,7 @@ from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.checker.tlc import compare_results, run_tlc
-from precede.checker.tlc.report import format_comparison
+from precede.checker.tlc.cross_check.report import format_comparison
 
 MODELS = ("rst", "ks", "jang")
 CHECK_BOUNDS = Bounds(processes=3, sends=4)

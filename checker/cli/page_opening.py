@@ -15,7 +15,7 @@ from .options import OPEN
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
-    from precede.checker.tlc.tla_trace import TlaTrace
+    from precede.checker.tlc.traces.tla_trace import TlaTrace
 
 COMMAND_WIDTH = 78
 

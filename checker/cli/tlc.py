@@ -31,7 +31,7 @@ from .options import (
 from .result_output import run_and_report
 
 if TYPE_CHECKING:
-    from precede.checker.tlc.manifest_runs import EntryResult
+    from precede.checker.tlc.cross_check.manifest_runs import EntryResult
 
 jar_option = declared_option(TlcOptions, "jar")
 tlc_options = apply_options(
@@ -118,8 +118,8 @@ def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None,
     probe_targets(json_target)
     from precede.checker.render.report import format_table
     from precede.checker.support.java import find_jar, find_java
-    from precede.checker.tlc import manifest_runs
-    from precede.checker.tlc.manifest import read_manifest
+    from precede.checker.tlc.cross_check import manifest_runs
+    from precede.checker.tlc.cross_check.manifest import read_manifest
 
     runs = manifest_runs.select_runs(read_manifest(), wanted)
     find_java(), find_jar(jar)

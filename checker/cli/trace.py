@@ -41,7 +41,7 @@ from .result_output import run_and_report
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.output.viewer.replay import ModelSource
-    from precede.checker.tlc.tla_trace import TlaTrace
+    from precede.checker.tlc.traces.tla_trace import TlaTrace
 
 message_options = declared_options(SpecOptions, "messages", "sender", "receiver")
 
@@ -60,8 +60,8 @@ def trace() -> None:
 
 def _apply_hints(trace: Trace | TlaTrace, hints: Mapping[str, str | None]) -> Trace | TlaTrace:
     """Return the trace with the values of `message_options`. Raises UsageError if they do not fit it."""
-    from precede.checker.tlc.messages import require_usable_hints
-    from precede.checker.tlc.tla_trace import MessageHints, TlaTrace
+    from precede.checker.tlc.traces.messages import require_usable_hints
+    from precede.checker.tlc.traces.tla_trace import MessageHints, TlaTrace
 
     given = MessageHints(hints["messages"], hints["sender"], hints["receiver"])
     if not any(given):
@@ -73,7 +73,7 @@ def _apply_hints(trace: Trace | TlaTrace, hints: Mapping[str, str | None]) -> Tr
 
 
 def _read_any(file: Path, hints: Mapping[str, str | None]) -> Trace | TlaTrace:
-    from precede.checker.tlc.tla_trace import read_any_trace
+    from precede.checker.tlc.traces.tla_trace import read_any_trace
 
     return _apply_hints(read_any_trace(file), hints)
 
@@ -89,7 +89,7 @@ def show(file: Path, verbose: bool, differences: bool, process: str | None, **hi
     """Print a trace: its diagram, and what each step changed."""
     from precede.checker.core.trace import Trace
     from precede.checker.render.run_report import trace_lines
-    from precede.checker.tlc import trace_text
+    from precede.checker.tlc.traces import trace_text
 
     trace, out = _read_any(file, hints), console_for(None)
     if isinstance(trace, Trace):
@@ -176,7 +176,7 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
     from precede.checker.core.trace import read_trace
     from precede.checker.core.trace.replay import load_trace_model, replay
     from precede.checker.tlc import require_specification
-    from precede.checker.tlc.trace_validation import validate_trace
+    from precede.checker.tlc.cross_check.trace_validation import validate_trace
 
     trace = read_trace(file)
     require_specification(trace.model, (), trace.scenario)

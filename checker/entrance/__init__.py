@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from precede.checker.simulation.local_runs import SimulationResult
     from precede.checker.spark.explore.queries import QueryResult
     from precede.checker.support.stop_reason import StopReason
-    from precede.checker.tlc.spec_result import SpecResult
-    from precede.checker.tlc.tla_trace import TlaTrace, read_tla_trace
+    from precede.checker.tlc.specs.spec_result import SpecResult
+    from precede.checker.tlc.traces.tla_trace import TlaTrace, read_tla_trace
 
 __all__ = [
     "AuditResult",

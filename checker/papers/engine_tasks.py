@@ -45,7 +45,7 @@ from .tasks import Outcome, Task, TaskContext, TaskResult, fast_java_startup
 
 if TYPE_CHECKING:
     from precede.checker.analyses.comparison import Comparison
-    from precede.checker.tlc.manifest import ManifestEntry
+    from precede.checker.tlc.cross_check.manifest import ManifestEntry
     from precede.proofs.framework.prover import Prover
 
 
@@ -543,7 +543,7 @@ class TlcTask:
 
     def manifest_entry(self) -> ManifestEntry:
         """Return the configuration from the manifest. Raises UsageError if none has this name."""
-        from precede.checker.tlc.manifest import read_manifest
+        from precede.checker.tlc.cross_check.manifest import read_manifest
 
         run = next((run for run in read_manifest() if run.name.lower() == self.name.lower()), None)
         if run is None:
@@ -552,7 +552,7 @@ class TlcTask:
 
     def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Run TLC. All outcomes are incomplete without Java, or if TLC, precede and the manifest disagree."""
-        from precede.checker.tlc.manifest_runs import run_entry
+        from precede.checker.tlc.cross_check.manifest_runs import run_entry
 
         run, started = self.manifest_entry(), time.perf_counter()
         try:

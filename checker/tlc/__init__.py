@@ -1,23 +1,17 @@
-"""Runs the model checker TLC on a model's TLA+ specification, and cross-checks its result with precede's.
+"""Runs the model checker TLC on any TLA+ specification, or on that of a model to cross-check precede's result.
 
-- Running TLC: `configuration`, `runner`, `process`; `custom_specs` for a user's or a generated specification.
-- Reading its output: `output`, `values`, `result`, `report`.
-- Mapping precede's states to TLA+ values: `mapping` for global states, `state_mappings` for those of one process.
-- Cross-checks: `comparison`, `transitions`, `replay`, `trace_validation`, `trace_encoding`; `unmatched_fields` and
-  `supplied_checks` for what limits them.
-- Any specification: `spec_runner` leads from `workspace`, `pluscal`, `config_file` and `spec_setup` through
-  `spec_tools` to `spec_errors`, `missing_constants` and `spec_result`.
-- Guarding its verdict: `spec_recheck` for a violation; `spec_evidence`, `property_parts` and `syntax_tree` for "holds";
-  `nondeterminism`, `reductions` and `known_defects` examine the `checked_formulas`.
-- Its counterexample: `tla_trace`, `changes`, `trace_text`.
-- The action of each step, and the messages that it needs: `step_probes`, `action_calls`, `probe_module`.
-- Its diagram: `messages` leads from `message_containers` through `message_channels` to `message_transit`, with
-  `message_addresses`, `message_labels`, `step_actors` and `action_names`.
-- The runs that ship with the specifications: `manifest`, `manifest_runs`.
+- `common`: starts TLC, and reads its configuration, its output and its values.
+- `traces`: a counterexample of TLC, and the processes and messages in it.
+- `specs`: checks any specification, and guards the verdict.
+- `cross_check`: compares TLC's result for a model with precede's.
+
+Each package imports only from those above it in this list.
 """
 
 from precede.checker.core.tla_specs import require_expressible, require_symmetry
-from .comparison import (
+from .common.command import Simulation
+from .common.values import format_value
+from .cross_check.comparison import (
     ComparisonRow,
     StateSetComparison,
     align_vacuity,
@@ -25,11 +19,10 @@ from .comparison import (
     compare_results,
     compare_states,
 )
-from .configuration import require_specification
-from .replay import trace_to_schedule
-from .result import Simulation, TlcResult
-from .runner import list_temporal_formulas, run_tlc
-from .values import format_value
+from .cross_check.configuration import require_specification
+from .cross_check.replay import trace_to_schedule
+from .cross_check.result import TlcResult
+from .cross_check.runner import list_temporal_formulas, run_tlc
 
 __all__ = [
     "ComparisonRow",

@@ -8,8 +8,9 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.papers.engine_tasks import BmcTask, MinimalityTask, TlcTask
 from precede.checker.papers.tasks import TaskContext
-from precede.checker.tlc import TlcResult, manifest_runs
-from precede.checker.tlc.manifest_runs import EntryResult
+from precede.checker.tlc import TlcResult
+from precede.checker.tlc.cross_check import manifest_runs
+from precede.checker.tlc.cross_check.manifest_runs import EntryResult
 
 
 def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):

@@ -21,8 +21,8 @@ from precede.checker.core.properties import select_properties
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.search.explicit import explore, iter_full_states
 from precede.checker.tlc import compare_states, run_tlc
-from precede.checker.tlc.manifest import list_configurations, read_manifest
-from precede.checker.tlc.manifest_runs import run_entry
+from precede.checker.tlc.cross_check.manifest import list_configurations, read_manifest
+from precede.checker.tlc.cross_check.manifest_runs import run_entry
 from tests.common.support.slow_cases import sweep_except
 from tests.common.support.tla_runs import needs_java
 

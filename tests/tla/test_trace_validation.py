@@ -22,7 +22,7 @@ from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.search.explicit import explore
-from precede.checker.tlc.trace_validation import validate_trace
+from precede.checker.tlc.cross_check.trace_validation import validate_trace
 from precede.models.ks import KS
 from tests.common.fixtures.schedules import random_schedule
 from tests.common.support.slow_cases import sweep_except

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import precede
-from precede.checker.tlc.unmatched_fields import UnmatchedFields, find_unmatched_paths
-from precede.checker.tlc.values import record
+from precede.checker.tlc.common.values import record
+from precede.checker.tlc.cross_check.unmatched_fields import UnmatchedFields, find_unmatched_paths
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla" / "guarded"

@@ -16,8 +16,8 @@ import precede
 from precede.checker.cli import run
 from precede.checker.support import formats
 from precede.checker.support.java import JAR_VARIABLE, select_jar
-from precede.checker.tlc.config_file import ConfigFile
-from precede.checker.tlc.workspace import Workspace
+from precede.checker.tlc.common.config_file import ConfigFile
+from precede.checker.tlc.specs.workspace import Workspace
 from tests.common.support.tla_runs import needs_java
 
 COUNTER = "CONSTANT N\nVARIABLE x\nInit == x = 0\nNext == x < N /\\ x' = x + 1\nSmall == x < 2\n"

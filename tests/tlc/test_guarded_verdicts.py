@@ -14,8 +14,8 @@ import pytest
 import precede
 from precede.checker.cli import run
 from precede.checker.support.java import find_java, select_jar
-from precede.checker.tlc import spec_runner
-from precede.checker.tlc.output import parse_saved_output
+from precede.checker.tlc.common.output import parse_saved_output
+from precede.checker.tlc.specs import spec_runner
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla"

@@ -11,15 +11,15 @@ import pytest
 
 import precede
 from precede.checker.support.java import select_jar
-from precede.checker.tlc import known_defects, spec_runner
-from precede.checker.tlc.checked_formulas import CheckedFormulas
-from precede.checker.tlc.config_file import ConfigFile
-from precede.checker.tlc.nondeterminism import explain_nondeterminism
-from precede.checker.tlc.reductions import SMALL_SEARCH, find_doubts
-from precede.checker.tlc.spec_setup import SpecRun
-from precede.checker.tlc.spec_tools import Tools
-from precede.checker.tlc.syntax_tree import parse_module
-from precede.checker.tlc.workspace import Workspace
+from precede.checker.tlc.common.config_file import ConfigFile
+from precede.checker.tlc.specs import known_defects, spec_runner
+from precede.checker.tlc.specs.checked_formulas import CheckedFormulas
+from precede.checker.tlc.specs.nondeterminism import explain_nondeterminism
+from precede.checker.tlc.specs.reductions import SMALL_SEARCH, find_doubts
+from precede.checker.tlc.specs.spec_setup import SpecRun
+from precede.checker.tlc.specs.spec_tools import Tools
+from precede.checker.tlc.specs.syntax_tree import parse_module
+from precede.checker.tlc.specs.workspace import Workspace
 from tests.common.support.tla_runs import needs_java
 
 CASES = Path(__file__).parents[1] / "cases" / "tla" / "guarded"

@@ -12,14 +12,14 @@ import pytest
 from precede import read_tla_trace
 from precede.checker.cli import run
 from precede.checker.output.interchange import export
-from precede.checker.tlc.changes import list_changes
-from precede.checker.tlc.config_file import ConfigFile
-from precede.checker.tlc.messages import explain_no_diagram, find_messages
-from precede.checker.tlc.missing_constants import explain_missing_constants
-from precede.checker.tlc.tla_trace import Member, StepDetails
-from precede.checker.tlc.trace_text import trace_lines
-from precede.checker.tlc.values import parse_value
-from precede.checker.tlc.workspace import Workspace
+from precede.checker.tlc.common.config_file import ConfigFile
+from precede.checker.tlc.common.values import parse_value
+from precede.checker.tlc.specs.missing_constants import explain_missing_constants
+from precede.checker.tlc.specs.workspace import Workspace
+from precede.checker.tlc.traces.changes import list_changes
+from precede.checker.tlc.traces.messages import explain_no_diagram, find_messages
+from precede.checker.tlc.traces.tla_trace import Member, StepDetails
+from precede.checker.tlc.traces.trace_text import trace_lines
 from tests.common.support.tla_traces import describe_steps, make_trace
 
 CASES = Path(__file__).parents[1] / "cases" / "tla"

@@ -12,7 +12,7 @@ import pytest
 import precede
 from precede.checker.cli import run
 from precede.checker.output.interchange import export
-from precede.checker.tlc.messages import find_messages
+from precede.checker.tlc.traces.messages import find_messages
 from tests.common.support.tla_runs import needs_java
 from tests.common.support.tla_traces import describe_steps
 

@@ -21,7 +21,7 @@ from precede.checker.core.tla_specs import (
 )
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc import require_expressible, run_tlc
-from precede.checker.tlc.configuration import format_configuration
+from precede.checker.tlc.cross_check.configuration import format_configuration
 from precede.models.catalog import CATALOG
 
 BOUNDS = Bounds(processes=3, sends=2)

@@ -12,11 +12,11 @@ from precede import read_tla_trace
 from precede.checker.cli import run
 from precede.checker.output.interchange import export
 from precede.checker.output.viewer.tla_document import build_tla_document
-from precede.checker.tlc.changes import list_changes
-from precede.checker.tlc.messages import find_messages
-from precede.checker.tlc.tla_trace import Action, Failure, TlaTrace
-from precede.checker.tlc.trace_text import trace_lines
-from precede.checker.tlc.values import Symbol, parse_variable
+from precede.checker.tlc.common.values import Symbol, parse_variable
+from precede.checker.tlc.traces.changes import list_changes
+from precede.checker.tlc.traces.messages import find_messages
+from precede.checker.tlc.traces.tla_trace import Action, Failure, TlaTrace
+from precede.checker.tlc.traces.trace_text import trace_lines
 from tests.common.support.fake_tlc import STARTED, format_messages
 from tests.common.support.tla_traces import make_trace
 

@@ -22,9 +22,9 @@ from precede.checker.cli import run
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits
 from precede.checker.support.progress import Progress, ProgressLine
-from precede.checker.tlc import manifest_runs
-from precede.checker.tlc.manifest import read_manifest
-from precede.checker.tlc.manifest_runs import exit_code, run_entry
+from precede.checker.tlc.cross_check import manifest_runs
+from precede.checker.tlc.cross_check.manifest import read_manifest
+from precede.checker.tlc.cross_check.manifest_runs import exit_code, run_entry
 from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
 
 SMALL, LARGE, *_ = (run for run in read_manifest() if run.model == "ses")

@@ -23,10 +23,10 @@ from precede.checker.tlc import (
     compare_states,
     trace_to_schedule,
 )
-from precede.checker.tlc.comparison import read_dump
-from precede.checker.tlc.mapping import map_state
-from precede.checker.tlc.replay import get_full_state
-from precede.checker.tlc.values import format_value, record
+from precede.checker.tlc.common.values import format_value, record
+from precede.checker.tlc.cross_check.comparison import read_dump
+from precede.checker.tlc.cross_check.mapping import map_state
+from precede.checker.tlc.cross_check.replay import get_full_state
 
 BOUNDS = Bounds(processes=2, sends=2)
 SEND: Schedule = (SendEvent(1, frozenset({2})),)

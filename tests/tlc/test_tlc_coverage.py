@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.tlc import output
-from precede.checker.tlc.output import CoverageEntry, parse_coverage_entry, sum_action_counts
+from precede.checker.tlc.common import output
+from precede.checker.tlc.common.output import CoverageEntry, parse_coverage_entry, sum_action_counts
 
 SOURCE = r"""---- MODULE Relay ----
 Move == \E packet \in AllInTransit : Receive(packet)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.tlc.output import TlcOutput
+from precede.checker.tlc.common.output import TlcOutput
 
 
 def parse_messages(*messages: tuple[int, int, str]) -> TlcOutput:

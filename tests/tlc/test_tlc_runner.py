@@ -29,10 +29,11 @@ from precede.checker.support.errors import (
     UsageError,
 )
 from precede.checker.support.progress import Progress
-from precede.checker.tlc import process, run_tlc
-from precede.checker.tlc.configuration import format_configuration
-from precede.checker.tlc.result import LIVENESS_FORMULA
-from precede.checker.tlc.runner import build_tlc_command
+from precede.checker.tlc import run_tlc
+from precede.checker.tlc.common import process
+from precede.checker.tlc.cross_check.configuration import format_configuration
+from precede.checker.tlc.cross_check.result import LIVENESS_FORMULA
+from precede.checker.tlc.cross_check.runner import build_tlc_command
 from tests.common.support.fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, VIOLATED, format_messages
 
 BOUNDS = Bounds(processes=2, sends=1)
@@ -237,7 +238,7 @@ def test_a_parser_failure_does_not_block_java_on_its_pipe(java, monkeypatch):
     def broken(text, read_source) -> None:
         raise IndexError(text[:9])
 
-    monkeypatch.setattr("precede.checker.tlc.output.parse_coverage_entry", broken)
+    monkeypatch.setattr("precede.checker.tlc.common.output.parse_coverage_entry", broken)
     java(
         format_messages(STARTED, (2772, 0, "<Send line 7>"))
         + "more\n" * 100_000

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from precede.checker.tlc.values import (
+from precede.checker.tlc.common.values import (
     Function,
     Process,
     Symbol,

@@ -9,7 +9,7 @@ script), `tla` (a module for TLC) and `bug_report` (a test for replicas).
 from precede.checker.core.trace.data import Trace
 from precede.checker.render import draw_diagram
 from precede.checker.support.errors import UsageError
-from precede.checker.tlc.tla_trace import TlaTrace
+from precede.checker.tlc.traces.tla_trace import TlaTrace
 from .bug_report import convert_test, write_full_test
 from .dot import to_dot
 from .itf import to_itf

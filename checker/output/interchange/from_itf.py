@@ -32,9 +32,9 @@ from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import read_text
 from precede.checker.support.formats import TRACE
-from precede.checker.tlc.mapping import TlaState
-from precede.checker.tlc.values import Function, Value, function
-from precede.checker.tlc.values import record as tla_record
+from precede.checker.tlc.common.values import Function, Value, function
+from precede.checker.tlc.common.values import record as tla_record
+from precede.checker.tlc.cross_check.mapping import TlaState
 from .itf import PARAMETERS, infer_type, to_itf_value
 from .states import global_states
 

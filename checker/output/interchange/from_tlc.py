@@ -9,8 +9,9 @@ from typing import Any
 
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import read_text
-from precede.checker.tlc.output import TlcOutput, parse_saved_output
-from precede.checker.tlc.tla_trace import (
+from precede.checker.tlc.common.output import TlcOutput, parse_saved_output
+from precede.checker.tlc.common.values import MAX_DEPTH, TlaParseError, Value, function, list_pairs, parse_value
+from precede.checker.tlc.traces.tla_trace import (
     SPAN,
     Action,
     Failure,
@@ -20,7 +21,6 @@ from precede.checker.tlc.tla_trace import (
     build_trace,
     trace_from_output,
 )
-from precede.checker.tlc.values import MAX_DEPTH, TlaParseError, Value, function, list_pairs, parse_value
 from .from_itf import MAX_FILE_BYTES, parse_spec_states
 
 ROOT_MODULE = re.compile(r"^Parsing file (?:.*[/\\])?(\w+)\.tla", re.MULTILINE)

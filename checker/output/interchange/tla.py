@@ -18,10 +18,10 @@ from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.core.trace.values import Value as Encoded
 from precede.checker.core.trace.values import printable, unwrap_list
 from precede.checker.support.errors import PrecedeError, UsageError
-from precede.checker.tlc.configuration import require_specification
-from precede.checker.tlc.trace_encoding import FlatRun, ValueWriter
-from precede.checker.tlc.trace_validation import format_trace_configuration, generate_trace_module
-from precede.checker.tlc.values import Function, Value, function, record
+from precede.checker.tlc.common.values import Function, Value, function, record
+from precede.checker.tlc.cross_check.configuration import require_specification
+from precede.checker.tlc.cross_check.trace_encoding import FlatRun, ValueWriter
+from precede.checker.tlc.cross_check.trace_validation import format_trace_configuration, generate_trace_module
 from .states import GlobalState, global_states
 
 PREFIX = "Trace"

@@ -14,11 +14,11 @@ from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace.data import TLA_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
 from precede.checker.support.errors import UsageError
 from precede.checker.support.version import TOOL
-from precede.checker.tlc.message_transit import ANYONE, Copy
-from precede.checker.tlc.messages import Messages, explain_no_diagram, find_messages
-from precede.checker.tlc.tla_trace import TlaTrace
-from precede.checker.tlc.trace_text import summarize
-from precede.checker.tlc.values import Function, Value, format_value, is_record, list_pairs, natural_order
+from precede.checker.tlc.common.values import Function, Value, format_value, is_record, list_pairs, natural_order
+from precede.checker.tlc.traces.message_transit import ANYONE, Copy
+from precede.checker.tlc.traces.messages import Messages, explain_no_diagram, find_messages
+from precede.checker.tlc.traces.tla_trace import TlaTrace
+from precede.checker.tlc.traces.trace_text import summarize
 from precede.models import Message
 
 

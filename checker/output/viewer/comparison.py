@@ -22,7 +22,7 @@ from precede.checker.core.trace.data import Trace, TraceState, TraceStep, Waitin
 from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.core.trace.values import Value, diff_values, is_same_value
 from precede.checker.support.errors import PrecedeError
-from precede.checker.tlc.tla_trace import TlaTrace
+from precede.checker.tlc.traces.tla_trace import TlaTrace
 from precede.models.catalog import CATALOG
 from .descriptions import non_default_readings
 from .document import MAX_BRANCH_STATES, MAX_DATA_BYTES, Document, build_document

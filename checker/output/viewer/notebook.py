@@ -14,7 +14,7 @@ from precede.checker.core.trace.values import printable
 from precede.checker.render.report import explain_incomplete, format_completed, format_verdict, shortest_violation
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.verdicts import Verdict
-from precede.checker.tlc.tla_trace import TlaTrace
+from precede.checker.tlc.traces.tla_trace import TlaTrace
 from precede.models.catalog import CATALOG
 from .comparison import build_view
 from .html_builder import escape_html, render_page

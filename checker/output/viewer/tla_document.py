@@ -9,11 +9,11 @@ from __future__ import annotations
 from typing import Any
 
 from precede.checker.support.progress import counted
-from precede.checker.tlc.changes import format_index, list_changes
-from precede.checker.tlc.messages import Messages, explain_no_diagram, find_messages
-from precede.checker.tlc.tla_trace import TlaTrace, changed_variables
-from precede.checker.tlc.trace_text import summarize, verdict_of
-from precede.checker.tlc.values import Function, Value, format_members, format_value, is_record, list_pairs
+from precede.checker.tlc.common.values import Function, Value, format_members, format_value, is_record, list_pairs
+from precede.checker.tlc.traces.changes import format_index, list_changes
+from precede.checker.tlc.traces.messages import Messages, explain_no_diagram, find_messages
+from precede.checker.tlc.traces.tla_trace import TlaTrace, changed_variables
+from precede.checker.tlc.traces.trace_text import summarize, verdict_of
 from .records import Pool
 
 MAX_ENTRIES = 300

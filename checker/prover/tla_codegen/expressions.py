@@ -17,7 +17,7 @@ from itertools import count
 from textwrap import indent
 from typing import Any, NamedTuple
 
-from precede.checker.tlc.custom_specs import variable_name
+from precede.checker.tlc.cross_check.custom_specs import variable_name
 from precede.models import Message
 from ..smt import terms as smt
 from ..smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term

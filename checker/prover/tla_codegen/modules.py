@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
-from precede.checker.tlc.custom_specs import COARSER_MARKER, GENERATED_MARKER
+from precede.checker.tlc.cross_check.custom_specs import COARSER_MARKER, GENERATED_MARKER
 from precede.models import Model
 from ..smt import terms as smt
 from ..smt.solver import is_valid

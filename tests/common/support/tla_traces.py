@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from precede.checker.tlc.messages import explain_no_diagram, find_messages
-from precede.checker.tlc.tla_trace import Action, Failure, MessageHints, TlaTrace, build_trace
-from precede.checker.tlc.values import parse_state
+from precede.checker.tlc.common.values import parse_state
+from precede.checker.tlc.traces.messages import explain_no_diagram, find_messages
+from precede.checker.tlc.traces.tla_trace import Action, Failure, MessageHints, TlaTrace, build_trace
 
 
 def make_trace(*states: str, actions: str = "", **hints: str) -> TlaTrace:

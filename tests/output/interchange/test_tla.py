@@ -24,10 +24,10 @@ from precede.checker.output.interchange.tla import to_tla
 from precede.checker.output.interchange.trace_import import read_tlc
 from precede.checker.support.errors import UsageError
 from precede.checker.support.java import find_jar, find_java
-from precede.checker.tlc.configuration import write_specification
-from precede.checker.tlc.runner import build_tlc_command
-from precede.checker.tlc.trace_encoding import FLAT_OPERATORS
-from precede.checker.tlc.values import Function, format_value
+from precede.checker.tlc.common.values import Function, format_value
+from precede.checker.tlc.cross_check.configuration import write_specification
+from precede.checker.tlc.cross_check.runner import build_tlc_command
+from precede.checker.tlc.cross_check.trace_encoding import FLAT_OPERATORS
 from tests.common.fixtures.exported_runs import refutation_trace, sample_trace, tla_states
 from tests.common.fixtures.schedules import calls_of, hostile_trace
 

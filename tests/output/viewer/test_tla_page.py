@@ -6,8 +6,8 @@ from pathlib import Path
 
 from precede import read_tla_trace
 from precede.checker.output.viewer.tla_document import build_tla_document
-from precede.checker.tlc.tla_trace import Action, Failure, build_trace
-from precede.checker.tlc.values import parse_state
+from precede.checker.tlc.common.values import parse_state
+from precede.checker.tlc.traces.tla_trace import Action, Failure, build_trace
 
 CHAT = Path(__file__).parents[2] / "released" / "tla-trace.json"
 

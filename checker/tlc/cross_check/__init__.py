@@ -1,0 +1,8 @@
+"""Runs TLC on the specification of a model, and compares its result with precede's.
+
+- Running TLC: `configuration`, `runner`, `result`, `report`.
+- A user's or a generated specification: `custom_specs`, `supplied_checks`.
+- Mapping precede's states to TLA+ values: `mapping` for global states, `state_mappings` for those of one process.
+- Comparing: `comparison`, `unmatched_fields`, `transitions`, `replay`, `trace_validation`, `trace_encoding`.
+- The runs that ship with the specifications: `manifest`, `manifest_runs`.
+"""

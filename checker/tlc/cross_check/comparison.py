@@ -1,0 +1,236 @@
+"""Cross-checks precede against TLC: compares their verdicts and counts, and their sets of reachable states.
+
+Under TLC's symmetry reduction the processes are TLA+ model values, so its output distinguishes a process from a number.
+precede's states do not, so they stay unreduced: all permutations of TLC's states together must equal precede's states.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from itertools import chain, permutations
+from pathlib import Path
+from typing import NamedTuple
+
+from precede.checker.core.result import Result
+from precede.checker.render.report import explain_incomplete
+from precede.checker.search.explicit.decoding import FullState
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.verdicts import Verdict
+from ..common.values import Function, Process, TlaParseError, Value, format_value, function, parse_state
+from .mapping import TlaState, get_state_mapping, map_state
+from .result import TlcResult
+from .unmatched_fields import DroppedFields, UnmatchedFields, find_unmatched_paths
+
+MAX_EXAMPLES = 3
+FrozenTlaState = frozenset[tuple[str, object]]
+"""A TLA+ state in hashable form."""
+
+
+class ComparisonRow(NamedTuple):
+    """One quantity as precede and TLC report it; `equal` is None if the two values are not comparable."""
+
+    what: str
+    ours: str | int | None
+    tlc: str | int | None
+    equal: bool | None
+
+
+@dataclass(frozen=True)
+class StateSetComparison:
+    """The sizes of the intersection and the differences of two state sets, with examples as TLA+ values.
+
+    Under symmetry reduction, TLC's set includes all permutations of its states. `orbits` is then the number of its
+    states up to permutation, and `kept` the number that TLC stored.
+    """
+
+    common: int
+    only_ours: int
+    only_tlc: int
+    examples_ours: tuple[TlaState, ...]
+    examples_tlc: tuple[TlaState, ...]
+    orbits: int | None = None
+    kept: int | None = None
+    strays_ours: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    """All states that only precede reaches."""
+    strays_tlc: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    run_ours: tuple[str, ...] | None = None
+    """A shortest run to a state that only precede reaches, one string for each step; None if not searched."""
+    run_tlc: tuple[str, ...] | None = None
+    unmatched: UnmatchedFields = field(default_factory=UnmatchedFields)
+
+    @property
+    def differ(self) -> bool:
+        """Whether the sets differ in what was compared, or TLC stored several states of an orbit."""
+        return bool(self.only_ours or self.only_tlc) or self.orbits != self.kept
+
+    @property
+    def equal(self) -> bool:
+        """Whether the sets do not differ, and each field that matters was compared."""
+        return not self.differ and not self.unmatched
+
+
+def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]:
+    """Return the rows that compare precede's result with TLC's.
+
+    Counts are compared if both explored the whole bound: TLC ends at the first violation, precede when every property
+    is decided. With symmetry only the depth is. Counterexample lengths are compared if TLC guarantees a shortest one.
+    """
+    rows = [_build_row("verdict", result.verdict, tlc.verdict, Verdict.INCOMPLETE not in (result.verdict, tlc.verdict))]
+    if Verdict.VIOLATED in (result.verdict, tlc.verdict):
+        both_violated = result.verdict == tlc.verdict == Verdict.VIOLATED
+        shortest, names = _shortest_violations(result)
+        name = tlc.violated_property
+        comparable = both_violated and tlc.trace_length is not None and tlc.is_shortest and result.search == "bfs"
+        same_property = name in names if comparable else None
+        rows.append(ComparisonRow("violated first", ", ".join(names) or None, name, same_property))
+        rows.append(_build_row("trace length", shortest, tlc.trace_length, same_property is not None))
+    whole = result.complete and tlc.complete
+    counts = [
+        _build_row("distinct states", result.distinct_states, tlc.distinct_states, whole and not tlc.symmetry),
+        _build_row("transitions", result.transitions, tlc.transitions, whole and not tlc.symmetry),
+        _build_row("depth", result.depth, tlc.depth, whole),
+    ]
+    # A generated module may merge states that Python tells apart, so lower counts of TLC are no disagreement.
+    merges_states = tlc.is_coarser and (result.distinct_states or 0) > (tlc.distinct_states or 0)
+    rows += [row._replace(equal=row.equal or None) if merges_states else row for row in counts]
+    return tuple(rows)
+
+
+def align_vacuity(result: Result, tlc: TlcResult) -> TlcResult:
+    """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs vacuous."""
+    empty = result.complete and result.verdict == Verdict.INCOMPLETE and any(p.empty for p in result.properties)
+    if tlc.verdict != Verdict.HOLDS or not empty:
+        return tlc
+    return replace(tlc, verdict=Verdict.INCOMPLETE, stopped=explain_incomplete(result), judges_nothing=True)
+
+
+def _build_row(quantity: str, ours: str | int | None, tlc: str | int | None, comparable: bool) -> ComparisonRow:
+    return ComparisonRow(quantity, ours, tlc, ours == tlc if comparable else None)
+
+
+def _shortest_violations(result: Result) -> tuple[int | None, list[str]]:
+    """Return the length of the shortest counterexample, and the properties that have one of that length."""
+    lengths = {p.name: p.trace_length for p in result.properties if p.trace_length is not None}
+    shortest = min(lengths.values(), default=None)
+    return shortest, [name for name, length in lengths.items() if length == shortest]
+
+
+def compare_states(model: str, ours: Iterable[FullState], dump: Path, channel: str = "unordered") -> StateSetComparison:
+    """Compare precede's states, mapped to TLA+ values, with the states in TLC's dump file, as sets."""
+    return _map_and_compare(model, ours, channel, read_dump(dump))
+
+
+def _map_and_compare(
+    model: str, ours: Iterable[FullState], channel: str, tlc_states: Iterable[TlaState],
+    orbits: tuple[int | None, int | None] = (None, None),
+) -> StateSetComparison:  # fmt: skip
+    """Compare the sets, and add the fields of the Python state that the mapping drops."""
+    dropped = DroppedFields(get_state_mapping(model))
+    sets = compare_state_sets((map_state(model, state, channel) for state in dropped.watch(ours)), tlc_states, orbits)
+    changing = tuple(name for name, changes in dropped.changes.items() if changes)
+    left_out = tuple(name for name in dropped.changes if name not in changing)
+    unmatched = UnmatchedFields(changing + sets.unmatched.only_ours, sets.unmatched.only_tlc, left_out)
+    return replace(sets, unmatched=unmatched)
+
+
+def compare_state_sets(
+    ours: Iterable[TlaState], tlc_states: Iterable[TlaState], orbits: tuple[int | None, int | None] = (None, None)
+) -> StateSetComparison:
+    """Compare two sets of TLA+ states element by element. `orbits` gives the fields `orbits` and `kept`."""
+    mapped = set(map(freeze_state, ours))
+    missing, extra = set(mapped), set()
+    for state in map(freeze_state, tlc_states):  # one at a time, to keep only one copy of the common states
+        if state in mapped:
+            missing.discard(state)
+        else:
+            extra.add(state)
+    orbit_count, kept = orbits
+    unmatched = UnmatchedFields()
+    if missing or extra:
+        unmatched = find_unmatched_paths(map(dict, mapped), map(dict, chain(mapped - missing, extra)))
+    return StateSetComparison(
+        common=len(mapped) - len(missing),
+        only_ours=len(missing),
+        only_tlc=len(extra),
+        examples_ours=_pick_examples(missing),
+        examples_tlc=_pick_examples(extra),
+        orbits=orbit_count,
+        kept=kept,
+        strays_ours=frozenset(missing),
+        strays_tlc=frozenset(extra),
+        unmatched=unmatched,
+    )
+
+
+def read_dump(path: Path) -> Iterator[TlaState]:
+    """Yield the states in a file that TLC wrote with -dump. Raises EnvironmentProblem if it is unreadable."""
+    try:
+        with path.open(encoding="utf-8") as file:
+            lines: list[str] = []
+            for line in file:
+                if line.startswith("State ") and line.rstrip().endswith(":"):
+                    if lines:
+                        yield parse_state("".join(lines))
+                    lines = []
+                else:
+                    lines.append(line)
+            if "".join(lines).strip():
+                yield parse_state("".join(lines))
+    except OSError as error:
+        raise EnvironmentProblem(f"{path} cannot be read: {error.strerror}") from None
+    except (TlaParseError, UnicodeDecodeError) as error:
+        raise EnvironmentProblem(f"{path} is no dump of TLC that precede can read: {error}") from None
+
+
+def freeze_state(tla_state: TlaState) -> FrozenTlaState:
+    """Return a TLA+ state in hashable form."""
+    return frozenset(tla_state.items())
+
+
+def _pick_examples(states: set[FrozenTlaState]) -> tuple[TlaState, ...]:
+    """Return the few states with the shortest text, deterministically."""
+    texts = {state: " ".join(f"{name} = {format_value(value)}" for name, value in sorted(state)) for state in states}
+    return tuple(map(dict, sorted(texts, key=lambda state: (len(texts[state]), texts[state]))[:MAX_EXAMPLES]))
+
+
+def iter_permutations(tla_state: TlaState) -> Iterator[TlaState]:
+    """Yield the state under every numbering of its model values, p1 = 1, ... first; or itself if it has none."""
+    if not isinstance(tla_state["past"], Function):
+        yield tla_state
+        return
+    for permute in _all_numberings(len(tla_state["past"].pairs)):
+        yield {name: permute(value) for name, value in tla_state.items()}
+
+
+@lru_cache(maxsize=8)
+def _all_numberings(processes: int) -> tuple[Callable[[Value], Value], ...]:
+    return tuple(_build_numbering(numbers) for numbers in permutations(range(1, processes + 1)))
+
+
+def _build_numbering(numbers: Sequence[int]) -> Callable[[Value], Value]:
+    """Return a function that replaces p1 by `numbers[0]`, and so on, and functions on 1..n by tuples."""
+
+    @lru_cache(maxsize=100_000)
+    def substitute(value: Value) -> Value:
+        if isinstance(value, Process):
+            return numbers[value.number - 1]
+        if isinstance(value, (tuple, frozenset)):
+            return type(value)(map(substitute, value))
+        if isinstance(value, Function):
+            return function((substitute(argument), substitute(part)) for argument, part in value.pairs)
+        return value
+
+    return substitute
+
+
+def compare_orbits(model: str, ours: Iterable[FullState], dump: Path, channel: str = "unordered") -> StateSetComparison:
+    """Compare precede's states with all permutations of the states in TLC's dump file, as sets."""
+    stored = 0
+    orbits: set[frozenset[FrozenTlaState]] = set()
+    for tla_state in read_dump(dump):
+        stored += 1
+        orbits.add(frozenset(freeze_state(named) for named in iter_permutations(tla_state)))
+    permuted: Iterator[TlaState] = (dict(tla_state) for orbit in orbits for tla_state in orbit)
+    return _map_and_compare(model, ours, channel, permuted, (len(orbits), stored))

@@ -1,0 +1,120 @@
+"""Maps precede's global states to values of the specification's variables, so that the two can be compared.
+
+A mapped state has these variables:
+    past       <<past of process 1, ...>>; a past is [sent |-> {[msg, past]}, delivered |-> {<<<<sender, number>>, d>>}]
+    events     if the order is semantic: <<events of process 1, ...>>, each a sequence of [kind, msg, dependsOn],
+               or [kind, dependsOn] for an internal event; a past's events are a prefix of its process's events
+    network    for a direct model {[to, msg, control, past]}; else network[i][j], the packets in transit from i to j:
+               a sequence if channels are queues, else a set; packets are [from, to, msg, control, past], and
+               signals [from, to, control]
+    held       for a model that is not direct: <<{[msg, past]}, ...>>, the messages received and not delivered
+
+It also has one variable for each field of the model state, a tuple over the processes. A named tuple becomes a record,
+and a message [sender, number, dests], unless the model's `StateMapping` says otherwise. The specifications omit the
+process's own id (the first field of a model state) and, for a direct model (one without buffers, relays or signals),
+the sender of a packet, which is that of its message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from typing import Any
+
+from precede.checker.core.causal_past import LocalEvent, Past, Sent
+from precede.checker.core.tla_specs import get_model_class
+from precede.checker.search.explicit.decoding import FullState, PacketInTransit
+from precede.checker.support.errors import SpecificationError
+from precede.models import Packet
+from ..common.values import Function, Value, record
+from .state_mappings import STATE_MAPPINGS, StateMapping, map_message
+from .state_mappings import TlaState as TlaState
+
+ORDERED_CHANNELS = ("fifo", "fifo-delivery", "fifo-arrival")
+"""The channel types that keep packets in order, for models that are not direct."""
+
+
+def map_state(model: str, state: FullState, channel: str = "unordered") -> TlaState:
+    """Return the values of all variables of the specification of `model` in this global state."""
+    mapping, count = get_state_mapping(model), len(state.locals)
+    mapped = [mapping.variables(local) for local, *_ in state.locals]
+    variables: TlaState = {
+        **{name: tuple(local_variables[name] for local_variables in mapped) for name in mapped[0]},
+        "past": tuple(map_past(past) for _, past, *_ in state.locals),
+    }
+    if get_model_class(model).semantic:
+        variables["events"] = tuple(tuple(map(_map_event, past.events)) for _, past, *_ in state.locals)
+    if get_model_class(model).direct:
+        return variables | {"network": frozenset(_map_direct_packet(model, packet, count) for packet in state.transit)}
+    held = tuple(frozenset(map_sent(sent) for sent in held) for _, _, held, _ in state.locals)
+    network = _map_channels(model, state.transit, count, channel in ORDERED_CHANNELS)
+    return variables | {"held": held, "network": network}
+
+
+def get_state_mapping(model: str) -> StateMapping:
+    """Return the state mapping of `model`, or the default one."""
+    return STATE_MAPPINGS.get(model, StateMapping())
+
+
+@lru_cache(maxsize=100_000)
+def map_past(past: Past) -> Function:
+    """Map a causal past to its TLA+ record."""
+    return record(sent=frozenset(map_sent(sent) for sent in past.sent), delivered=past.delivered)
+
+
+@lru_cache(maxsize=100_000)
+def map_sent(sent: Sent) -> Function:
+    """Map a sent message, with the past before its send, to its TLA+ record."""
+    return record(msg=map_message(sent.message), past=map_past(sent.past))
+
+
+def _map_event(event: LocalEvent) -> Function:
+    what = {} if event.sent is None else {"msg": map_message(event.sent.message)}
+    return record(kind=event.kind, **what, dependsOn=event.depends_on)
+
+
+def _cache_if_hashable(function: Callable[..., Function]) -> Callable[..., Function]:
+    """Cache a function of packets, except for those whose control information is a list, a dict or a set."""
+    cached = lru_cache(maxsize=100_000)(function)
+
+    def call(*arguments: Any) -> Function:
+        try:
+            return cached(*arguments)
+        except TypeError:
+            return function(*arguments)
+
+    vars(call)["cache_clear"] = cached.cache_clear
+    return call
+
+
+@_cache_if_hashable
+def _map_direct_packet(model: str, transit: PacketInTransit, processes: int) -> Function:
+    packet, sent = transit
+    assert isinstance(packet, Packet) and sent is not None
+    parts = dict(to=packet.to, control=get_state_mapping(model).control(packet.control, processes))
+    return record(**parts, msg=map_message(sent.message), past=map_past(sent.past))
+
+
+@_cache_if_hashable
+def _map_packet(model: str, transit: PacketInTransit, processes: int) -> Function:
+    packet, sent = transit
+    ends = {"from": packet.sender, "to": packet.to}
+    if sent is None:
+        return record(**ends, control=get_state_mapping(model).signal(packet.control, processes))
+    control = get_state_mapping(model).control(packet.control, processes)
+    return record(**ends, control=control, msg=map_message(sent.message), past=map_past(sent.past))
+
+
+def _map_channels(model: str, transits: Sequence[PacketInTransit], processes: int, queues: bool) -> Value:
+    between: dict[tuple[int, int], list[Value]] = {}
+    for transit in transits:
+        ends = transit.packet.sender, transit.packet.to
+        between.setdefault(ends, []).append(_map_packet(model, transit, processes))
+    if not queues and any(len(set(packets)) < len(packets) for packets in between.values()):
+        raise SpecificationError(
+            f"two equal packets of {model} are in transit, which its specification takes for one: compare the states "
+            "with --channel fifo"
+        )
+    form = tuple if queues else frozenset
+    ids = range(1, processes + 1)
+    return tuple(tuple(form(between.get((i, j), ())) for j in ids) for i in ids)

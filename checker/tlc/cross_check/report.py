@@ -1,0 +1,143 @@
+"""Formats the result of the model checker TLC for the terminal, alone and beside precede's result (`ours`).
+
+A model's *readings* are the chosen interpretations of ambiguous steps of its paper, each an id with a letter.
+"""
+
+from __future__ import annotations
+
+from rich.text import Text
+
+from precede.checker.core.result import Detail, Result
+from precede.checker.core.tla_specs import SPEC_MODULES
+from precede.checker.render.report import STYLES, describe_bounds, fit_lines, format_readings, format_table
+from precede.checker.support.progress import counted, join_with_and
+from precede.checker.support.verdicts import Verdict
+from ..common.coverage_table import format_action_counts
+from ..common.values import format_value
+from .comparison import StateSetComparison, compare_results
+from .result import TlcResult
+from .unmatched_fields import UnmatchedFields
+
+
+def format_remarks(tlc: TlcResult) -> list[Text]:
+    """Format the notes on temporal formulas and symmetry reduction, and the coverage table."""
+    lines = []
+    if tlc.temporal:
+        lines.append(Text(f"temporal formulas that TLC checked as well: {', '.join(tlc.temporal)}"))
+    if tlc.symmetry:
+        lines.append(Text("of states that differ in the names of processes only, TLC keeps and counts one"))
+    if tlc.coverage is not None:
+        lines += [Text(), *format_coverage(tlc)]
+    return lines
+
+
+def format_coverage(tlc: TlcResult) -> list[Text]:
+    """Format how often each action was taken, and list the actions that never were."""
+    return format_action_counts(tlc.coverage or (), f"{SPEC_MODULES[tlc.model]}.tla", tlc.verdict == Verdict.HOLDS)
+
+
+def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
+    """Format the outcome of random walks. `replay` is a key of `REPLAY_MESSAGES`, or None without a replay."""
+    assert tlc.simulation is not None
+    walks, depth, seed = tlc.simulation
+    readings = " ".join(f"{id}{letter}" for id, letter in tlc.readings.items())
+    runs = describe_bounds(tlc.bounds)
+    title = f"{tlc.model}, readings {readings}" if readings else tlc.model
+    lines = [Text(f"{title}: {tlc.version or 'TLC'}, {walks:,} random walks of at most {depth:,} steps, seed {seed}")]
+    if tlc.verdict == Verdict.VIOLATED:
+        sentence = f"violated: {tlc.violated_property}; in runs of {runs}"
+    else:
+        sentence = f"incomplete: {tlc.stopped}; no violation found so far in runs of {runs}"
+    if not replay:  # a replay has its own verdict
+        lines.append(Text(sentence, style=STYLES[tlc.verdict]))
+    lines.append(Text())
+    if tlc.trace_length is not None:
+        rows = [[f"{tlc.trace_length:,}", f"steps of the counterexample, to {tlc.violated}"]]
+    else:
+        rows = [["not counted" if tlc.transitions is None else f"{tlc.transitions:,}", "steps tried"]]
+    rows.append([f"{tlc.seconds:.2f} s", "of TLC's whole process"])
+    lines += format_table(rows, right=[0])
+    if tlc.coverage is not None:
+        lines += [Text(), *format_coverage(tlc)]
+    if replay is not None:
+        lines += [Text(), Text(REPLAY_MESSAGES[replay].format(property=tlc.violated_property))]
+    return lines
+
+
+REPLAY_MESSAGES = {
+    "there": "the Python model takes the same steps, and {property} is violated there too",
+    "gone": "the Python model takes the same steps, and {property} is not violated there",
+    "not judged": "the Python model takes the same steps; {property} could not be evaluated there",
+}
+"""The text for each outcome of replaying TLC's counterexample in the Python model."""
+
+
+def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | None = None) -> list[Text]:
+    """Format precede's result and TLC's side by side, and mark their differences."""
+    rows = [["", "precede", "TLC", ""]]
+    for row in compare_results(ours, tlc):
+        agreement = {True: "equal", False: "different", None: "not comparable"}[row.equal]
+        agreement += ", but see the warning" if row.what == "verdict" and tlc.caveats else ""
+        rows.append([row.what, _format_cell(row.ours), _format_cell(row.tlc), agreement])
+    rows.append(["seconds", f"{ours.seconds:.2f}", f"{tlc.seconds:.2f}", "with Java's start"])
+    workers = counted(tlc.workers, "worker")
+    readings = f", readings {format_readings(ours)}" if ours.readings else ""
+    lines = [
+        Text(f"{ours.model}{readings}: precede and {tlc.version or 'TLC'} with {workers}"),
+        *fit_lines([describe_bounds(ours.bounds)]),
+        Text(),
+        *format_table(rows, right=[1, 2]),
+        *format_remarks(tlc),
+    ]
+    if tlc.stopped:
+        lines.append(Text(f"TLC is incomplete: {tlc.stopped}"))
+    if ours.stopped and not ours.complete:
+        lines.append(Text(f"precede ended early: {ours.stopped}"))
+    lines += [Text(f"note: {note}") for note in ours.notes if not isinstance(note, Detail)]
+    return lines if sets is None else [*lines, Text(), *format_state_sets(sets)]
+
+
+def format_state_sets(sets: StateSetComparison) -> list[Text]:
+    """Format the comparison of the two state sets, with the first few states that are in only one."""
+    unmatched = sets.unmatched
+    verdict = "the sets of states differ" if sets.differ else "the same states, one by one"
+    if unmatched and not sets.differ:
+        verdict = f"compared without {join_with_and(unmatched.only_ours)}"
+    counts = f"{sets.common:,} in both, {sets.only_ours:,} only in precede, {sets.only_tlc:,} only in TLC"
+    if sets.orbits is not None:
+        counts += f"; up to the names of processes {sets.orbits:,}, and TLC kept {sets.kept:,}"
+    lines = [Text(f"{verdict}: {counts}")]
+    if unmatched.left_out:
+        lines[:0] = fit_lines([f"left out, as constant or implied by the rest: {', '.join(unmatched.left_out)}"])
+    if unmatched and not sets.common:  # every state differs in the unmatched fields, so examples show nothing more
+        return lines
+    for owner, examples in (("precede", sets.examples_ours), ("TLC", sets.examples_tlc)):
+        for state in examples:
+            lines.append(Text(f"only in {owner}:"))
+            lines += [Text(f"  {name} = {format_value(value)}") for name, value in sorted(state.items())]
+    for owner, steps in (("precede", sets.run_ours), ("TLC", sets.run_tlc)):
+        if steps is not None:
+            lines += [Text(), Text(f"a shortest run to a state that only {owner} has:")]
+            lines += [Text(f"  {number}  {step}") for number, step in enumerate(steps, 1)]
+            if not steps:
+                lines.append(Text("  no step: it is the initial state"))
+    return lines
+
+
+def describe_unmatched(unmatched: UnmatchedFields) -> str:
+    """Return a clause that names each field and variable without a counterpart."""
+    ours = [
+        f"the field {path} of the Python model has no {'counterpart' if '.' in path else 'variable'} in TLA+"
+        for path in unmatched.only_ours
+    ]
+    theirs = [
+        f"the {'field' if '.' in path else 'variable'} {path} of the specification has no field in Python"
+        for path in unmatched.only_tlc
+    ]
+    return "; ".join([*ours, *theirs])
+
+
+def _format_cell(value: str | int | None) -> str:
+    if isinstance(value, int):
+        return f"{value:,}"
+    return value or ""

@@ -1,0 +1,179 @@
+"""Runs TLC on a verification problem: writes its input, builds the command line, and turns its output into a result.
+
+TLC is the model checker for TLA+. A *reading* is one interpretation, named by a letter, of a paper's ambiguous step.
+"""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from precede.checker.core import tla_specs
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible, require_symmetry
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.java import find_jar, find_java, supports_parallel_liveness
+from precede.checker.support.verdicts import Verdict, require_evidence
+from ..common.command import COVERAGE_OPTIONS, Simulation, build_tlc_command, simulation_options
+from ..common.output import TlcOutput, sum_action_counts
+from ..common.process import OnProgress, TlcProcess, diagnose_incomplete
+from .configuration import (
+    SEMANTIC_VARIANTS,
+    TEMPORAL_FORMULAS,
+    format_configuration,
+    require_specification,
+    select_invariants,
+    write_specification,
+)
+from .result import LIVENESS_FORMULA, Findings, TlcResult
+
+GRAPH_OPTIONS = ("-dump", "dot,actionlabels", "graph.dot")
+
+
+def run_tlc(
+    model: str,
+    readings: Mapping[str, str],
+    bounds: Bounds,
+    properties: Sequence[str | UserProperty],
+    *,
+    workers: int = 1,
+    time_limit: float | None = None,
+    memory: int | None = None,
+    on_progress: OnProgress | None = None,
+    dump: Path | None = None,
+    graph: Path | None = None,
+    settings: Mapping[str, Any] | None = None,
+    temporal: Sequence[str] = (),
+    symmetry: bool = False,
+    coverage: bool = False,
+    simulate: Simulation | None = None,
+    judge: bool = True,
+    jar: str | Path | None = None,
+    examine: Callable[[str], Findings] | None = None,
+) -> TlcResult:
+    """Check the specification of a built-in model with TLC.
+
+    `readings` maps every reading's id to its letter, and `settings` holds the parameters that are set. `time_limit` is
+    in seconds, and `memory` bounds Java's heap in bytes; after a limit or Ctrl-C the result is incomplete. The file
+    `dump` receives every distinct state, and `graph` every transition in Graphviz format. `temporal` names further
+    formulas of CausalWorkload to check; old versions of TLC, like the bundled one, then use one worker, because they
+    can miss violations with more. `symmetry` switches on symmetry reduction, and `coverage` counts the steps of each
+    action. `simulate` takes random walks, whose result is incomplete unless they find a violation. With `judge` false,
+    TLC checks no invariant, not even TypeOK, and so explores the whole bound. `jar` selects the TLC. `examine` gets
+    the configuration after a search that ended, and says what else limits its verdict.
+
+    Raises UsageError (no specification for this model, readings and bounds), EnvironmentProblem (Java or the jar is
+    missing, TLC crashed, unreadable output), and SpecificationError, ConfigurationError or ModelError (TLC rejected the
+    specification or failed to evaluate it).
+    """
+    require_specification(model, properties)
+    require_expressible(model, readings, bounds, settings)
+    if symmetry:
+        require_symmetry(model, readings, bounds, settings, temporal)
+    java, jar = find_java(), find_jar(jar)
+    if temporal and not supports_parallel_liveness(jar):
+        workers = 1
+    invariants = select_invariants(model, properties) if judge else ()
+    cfg = format_configuration(
+        model, readings, bounds, invariants, settings=settings, temporal=temporal, symmetry=symmetry
+    )
+    options = _list_options(graph is not None, coverage, simulate)
+    try:
+        with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
+            folder = Path(name)
+            write_specification(folder, model, cfg)
+            command = build_tlc_command(java, jar, folder, SPEC_MODULES[model], workers, memory, bool(dump), options)
+            child = TlcProcess(time_limit, on_progress)
+            child.run(command, folder)
+            if dump is not None and child.finished:
+                shutil.move(folder / "states.dump", dump)
+            if graph is not None and child.finished:
+                shutil.move(folder / "graph.dot", graph)
+    except OSError as error:
+        raise EnvironmentProblem(f"TLC could not be run: {error}") from None
+    output = child.output
+    violated = identify_violated_formula(output, temporal)
+    verdict, stopped = _decide(child, violated, simulate)
+    judges_nothing = verdict is Verdict.INCOMPLETE and child.finished and simulate is None
+    findings = examine(cfg) if examine and child.finished and simulate is None else Findings()
+    if findings.incomplete and not violated:
+        verdict, stopped, judges_nothing = Verdict.INCOMPLETE, findings.incomplete, False
+    counts_steps = LIVENESS_FORMULA not in temporal
+    actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
+    return TlcResult(
+        model=model,
+        readings=dict(readings),
+        bounds=bounds,
+        invariants=invariants,
+        workers=workers,
+        version=output.version,
+        verdict=verdict,
+        stopped=stopped,
+        violated=violated,
+        distinct_states=output.distinct,
+        transitions=None if output.generated is None else output.generated - 1,
+        depth=None if output.depth is None else output.depth - 1,
+        queue=output.queue,
+        seconds=child.seconds,
+        trace=tuple(output.trace) if child.finished else (),
+        loop=None if output.back_to is None else output.back_to - 1,
+        temporal=tuple(temporal),
+        symmetry=symmetry,
+        simulation=simulate,
+        coverage=actions if coverage else None,
+        judges_nothing=judges_nothing,
+        caveats=findings.caveats,
+    )
+
+
+def _list_options(writes_graph: bool, coverage: bool, simulate: Simulation | None) -> list[str]:
+    options: list[str] = []
+    if writes_graph:
+        options += GRAPH_OPTIONS
+    if coverage:
+        options += COVERAGE_OPTIONS
+    if simulate is not None:
+        options += simulation_options(simulate)
+    return options
+
+
+def _decide(child: TlcProcess, violated: str | None, simulate: Simulation | None) -> tuple[Verdict, str | None]:
+    """Return the verdict, and why the run does not cover the whole bound; None if it does."""
+    stopped = None if child.finished else diagnose_incomplete(child)
+    if violated:
+        return Verdict.VIOLATED, stopped
+    if stopped:
+        return Verdict.INCOMPLETE, stopped
+    if simulate is not None:
+        return Verdict.INCOMPLETE, f"all {simulate.walks:,} random walks are taken: evidence, not proof"
+    steps = max(0, (child.output.generated or 0) - 1)
+    checked = require_evidence(
+        Verdict.HOLDS, steps, reason="the specification allows no step", remedy="raise the bounds, such as --sends"
+    )
+    return checked.verdict, checked.note or None
+
+
+def list_temporal_formulas(model: str) -> tuple[str, ...]:
+    """Return the temporal formulas that the model's specification defines: liveness, and the refinement of causal
+    multicast (or of semantic multicast, if the model's order is semantic)."""
+    known = tla_specs.collect_definitions(SPEC_MODULES[model])
+    variants = SEMANTIC_VARIANTS if tla_specs.get_model_class(model).semantic else {}
+    formulas = (variants.get(name, name) for name in TEMPORAL_FORMULAS)
+    return tuple(name for name in formulas if name in known)
+
+
+def identify_violated_formula(output: TlcOutput, temporal: Sequence[str]) -> str | None:
+    """Return the name of the violated invariant or formula of `temporal`, or None.
+
+    TLC 2.15 names no liveness formula, and gives only the source location of an action property. The kind of violation
+    still identifies the formula: only the refinement constrains single steps, and it constrains nothing else.
+    """
+    if output.kind in (None, "invariant"):
+        return output.violated
+    named = [name for name in temporal if name in (output.violated or "").replace(",", " ").split()]
+    others = [name for name in temporal if (name == LIVENESS_FORMULA) == (output.kind == "liveness")]
+    return next(iter([*named, *others, *temporal]), output.violated or output.kind)

@@ -1,0 +1,185 @@
+"""Finds the definitions that make up the next-state action of a specification, in its syntax tree.
+
+TLC names a step after a disjunct of Next only if Next is a plain disjunction, and an old TLC gives no arguments.
+`step_probes` lets these definitions report their calls instead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from ..common.config_file import ConfigFile
+from ..common.output import source_span
+from .syntax_tree import (
+    CONJUNCTIONS,
+    DEFINITION,
+    DISJUNCTIONS,
+    Level,
+    Node,
+    Span,
+    SyntaxTree,
+    body_of,
+    level_of,
+    name_of,
+    operands_of,
+    span_of,
+)
+from .workspace import Workspace
+
+WRAPPERS = ("LetInNode", "LabelNode", "SubstInNode")
+EXISTS = "$BoundedExists"
+
+
+@dataclass
+class ActionDefinition:
+    """A definition that Next applies, directly or not. `parameters` leaves out those that are operators.
+
+    `choices` are the definitions that it only chooses among, or stands for. `is_choice` says that it has a disjunction
+    of them, and `assigns` that it gives a variable its next value itself.
+    """
+
+    name: str
+    body: Node
+    parameters: list[str]
+    choices: set[str] = field(default_factory=set)
+    is_choice: bool = False
+    assigns: bool = False
+
+
+class NextAction(NamedTuple):
+    """The `text` of the next-state action, valid in the root module, and the definitions that can report calls."""
+
+    text: str
+    definitions: dict[str, ActionDefinition]
+
+
+def find_next_action(tree: SyntaxTree, config: ConfigFile, workspace: Workspace) -> NextAction | None:
+    """Return the next-state action of a configuration; None if it has no `[][Next]_vars` that can be found."""
+    reader = _Reader(tree, config)
+    if names := config.names("NEXT"):
+        text = names[0]
+        if text not in tree.definitions:
+            return None
+        reader.enter(tree.definitions[text])
+    else:
+        formulas = [tree.definitions[name] for name in config.names("SPECIFICATION") if name in tree.definitions]
+        found = next((steps for formula in formulas for steps in reader.iter_steps(formula)), None)
+        if found is None:
+            return None
+        prefix, node = found
+        span = span_of(node)
+        text = prefix + source_span(workspace.read_source(span.module).expandtabs().split("\n"), *span[1:])
+        reader.visit(node, ActionDefinition("", node, []))
+    # Under ENABLED an action is tested, not taken. A definition in a LET is rewritten as a part of the one around it.
+    spans = {name: span_of(one.body) for name, one in reader.definitions.items()}
+    usable = {
+        name: one
+        for name, one in reader.definitions.items()
+        if spans[name].module in workspace.modules
+        and level_of(one.body) is Level.ACTION
+        and name not in reader.tested
+        and not any(_contains(span, spans[name]) for other, span in spans.items() if other != name)
+    }
+    return NextAction(text, usable)
+
+
+def _contains(outer: Span, inner: Span) -> bool:
+    starts_before = (outer.line, outer.column) <= (inner.line, inner.column)
+    ends_after = (outer.last_line, outer.last_column) >= (inner.last_line, inner.last_column)
+    return outer.module == inner.module and starts_before and ends_after
+
+
+class _Reader:
+    """Collects the `definitions` by their names without an instance's prefix, and those `tested` by ENABLED."""
+
+    def __init__(self, tree: SyntaxTree, config: ConfigFile) -> None:
+        self.tree, self.overrides = tree, config.list_overrides()
+        self.definitions: dict[str, ActionDefinition] = {}
+        self.tested: set[str] = set()
+
+    def iter_steps(self, node: Node, prefix: str = "") -> Iterator[tuple[str, Node]]:
+        """Yield A for each conjunct `[][A]_v` of a formula, with the prefix, such as "I!", of the instance it is in."""
+        builtin, operator = self.tree.builtin_of(node), self.tree.operator_of(node)
+        if node.tag == DEFINITION:
+            instance, separator, _ = name_of(node).rpartition("!")
+            yield from self.iter_steps(body_of(self._override(node)), prefix + instance + separator)
+        elif node.tag == "SubstInNode":
+            yield from self.iter_steps(body_of(node), prefix)
+        elif builtin == "$SquareAct":
+            yield prefix, operands_of(node)[0]
+        elif builtin in ("[]", *CONJUNCTIONS):
+            for operand in operands_of(node):
+                yield from self.iter_steps(operand, prefix)
+        elif (
+            operator is not None
+            and operator.tag == DEFINITION
+            and level_of(node) is Level.TEMPORAL
+            and not operands_of(node)
+        ):
+            yield from self.iter_steps(operator, prefix)
+
+    def enter(self, symbol: Node) -> str:
+        """Read a definition, unless that was done. Return its name."""
+        symbol = self._override(symbol)
+        name = _plain_name(symbol)
+        if name not in self.definitions:
+            body = body_of(symbol)
+            while body.tag == "SubstInNode":
+                body = body_of(body)
+            parameters = [
+                name_of(parameter)
+                for parameter in self.tree.follow_all(symbol, "params/leibnizparam/*[UID]")
+                if parameter.findtext("arity", "0") == "0" and span_of(parameter).module == span_of(body).module
+            ]
+            self.definitions[name] = ActionDefinition(name, body, parameters)
+            self.visit(body, self.definitions[name])
+            for node in body.iter("OpApplNode"):
+                self._note_enabled(node)
+        return name
+
+    def visit(self, node: Node, owner: ActionDefinition, is_whole: bool = True, is_disjunct: bool = False) -> None:
+        """Read a formula in `owner`. `is_whole` says that its disjunct has no other conjunct that changes variables."""
+        if node.tag in WRAPPERS:
+            self.visit(body_of(node), owner, is_whole, is_disjunct)
+            return
+        if level_of(node) is not Level.ACTION:
+            return
+        builtin, operator, operands = self.tree.builtin_of(node), self.tree.operator_of(node), operands_of(node)
+        if builtin in DISJUNCTIONS:
+            for operand in operands:
+                self.visit(operand, owner, True, is_disjunct or len(operands) > 1)
+        elif builtin in (*CONJUNCTIONS, EXISTS):
+            changing = [one for one in operands if self._changes_variables(one)]
+            for operand in operands:
+                self.visit(operand, owner, is_whole and len(changing) == 1, is_disjunct)
+        elif builtin == "$IfThenElse":
+            for branch in operands[1:]:
+                self.visit(branch, owner, is_whole, True)
+        elif builtin == "$Case":
+            for arm in operands:
+                self.visit(operands_of(arm)[-1], owner, is_whole, True)
+        elif operator is not None and operator.tag == DEFINITION:
+            name = self.enter(operator)
+            if is_whole or self.definitions[name].is_choice:
+                owner.choices.add(name)
+                owner.is_choice |= is_disjunct or (
+                    self.definitions[name].is_choice and not self.definitions[name].assigns
+                )
+        else:
+            owner.assigns = True
+
+    def _changes_variables(self, node: Node) -> bool:
+        return level_of(node) is Level.ACTION and self.tree.builtin_of(node) != "UNCHANGED"
+
+    def _note_enabled(self, node: Node) -> None:
+        if self.tree.builtin_of(node) == "ENABLED":
+            self.tested |= {_plain_name(symbol) for symbol in self.tree.iter_dependencies(node)}
+
+    def _override(self, symbol: Node) -> Node:
+        return self.tree.definitions.get(self.overrides.get(name_of(symbol), ""), symbol)
+
+
+def _plain_name(symbol: Node) -> str:
+    return name_of(symbol).rpartition("!")[2]

@@ -1,0 +1,130 @@
+"""Finds the expressions that TLC can evaluate in a check: those that the names in the configuration lead to.
+
+The walk follows definitions, operators that are passed as arguments, the substitutions of INSTANCE, and the overrides
+of the configuration. It does not enter a definition or a substitution that nothing uses.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from functools import cached_property
+
+from ..common.config_file import ConfigFile
+from .syntax_tree import DEFINITION, Node, SyntaxTree, body_of, name_of, operands_of, span_of
+
+BEHAVIOUR = ("SPECIFICATION", "INIT", "NEXT")
+PROPERTIES = ("INVARIANT", "PROPERTY", "_POSSIBLE")
+CONSTRAINTS = ("CONSTRAINT", "ACTION_CONSTRAINT")
+REDUCTIONS = ("VIEW", "SYMMETRY")
+"""The keywords with which TLC takes several states for one."""
+
+Expand = Callable[[Node], list[Node]]
+"""Returns the expressions with which a walk goes on after a node."""
+
+
+class CheckedFormulas:
+    """A specification as TLC reads it under a configuration. `locate` turns a module and a line into file:line."""
+
+    def __init__(self, tree: SyntaxTree, config: ConfigFile, locate: Callable[[str, int], str]) -> None:
+        self.tree, self.config, self._locate = tree, config, locate
+        self.values = {tree.symbols[name]: text for name, text in config.list_values().items() if name in tree.symbols}
+        """The text of the value of each constant or definition that the configuration sets with `=`."""
+        self.overrides: dict[Node, Node] = {}
+        for name, module, replacement in config.list_scoped_overrides():
+            if replacement in tree.definitions:
+                self.overrides |= dict.fromkeys(self._find_overridden(name, module), tree.definitions[replacement])
+        self._substituted: dict[Node, list[Node]] = defaultdict(list)
+        for declared, value in tree.iter_substitutions():
+            self._substituted[declared].append(value)
+
+    def _find_overridden(self, name: str, module: str) -> list[Node]:
+        """Return the symbols that `name <- ...` replaces. With `[module]` it also replaces them in every instance."""
+        if not module:
+            return [self.tree.symbols[name]] if name in self.tree.symbols else []
+        visible = self.tree.follow_all(self.tree.modules[module], "*[UID]") if module in self.tree.modules else []
+        origins = {origin_of(symbol) for symbol in visible if name_of(symbol) == name and symbol.tag == DEFINITION}
+        return [symbol for symbol in self.tree.iter_definitions() if origin_of(symbol) in origins]
+
+    def roots(self, *keywords: str) -> list[Node]:
+        """Return the expressions that the configuration names after these keywords."""
+        names = (name for keyword in keywords for name in self.config.names(keyword))
+        return [node for name in names if name in self.tree.symbols for node in self.meanings(self.tree.symbols[name])]
+
+    @cached_property
+    def checked(self) -> list[Node]:
+        """The expressions on which the verdict depends; for a module without behaviours, its assumptions."""
+        if not self.config.has_behaviours:
+            return [body_of(assumption) for assumption in self.tree.assumptions]
+        return self.roots(*BEHAVIOUR, *PROPERTIES, *CONSTRAINTS, *REDUCTIONS)
+
+    def symbol_of(self, node: Node) -> Node | None:
+        """Return the symbol that a node applies or passes as an argument, after overrides; None if there is none."""
+        symbol = self.written_symbol_of(node)
+        return None if symbol is None else self.overrides.get(symbol, symbol)
+
+    def written_symbol_of(self, node: Node) -> Node | None:
+        """Like `symbol_of`, before overrides."""
+        references = node.findall("operator/*") or node.findall("argument/*")
+        return self.tree.follow(references[0]) if references else None
+
+    def meanings(self, symbol: Node) -> list[Node]:
+        """Return what a symbol stands for: the body of a definition, or what any INSTANCE substitutes for it."""
+        symbol = self.overrides.get(symbol, symbol)
+        if symbol in self.values:
+            return []
+        return [*symbol.findall("body/*"), *self._substituted.get(symbol, ())]
+
+    def origin(self, node: Node) -> tuple[str, str]:
+        """Return the module and the name of the definition that a node uses; two empty strings for any other node."""
+        symbol = self.symbol_of(node)
+        is_defined = symbol is not None and symbol.tag == DEFINITION and symbol not in self.values
+        return origin_of(symbol) if symbol is not None and is_defined else ("", "")
+
+    def expand(self, node: Node) -> list[Node]:
+        """Return the direct parts of a node, and what its symbol stands for."""
+        symbol = self.symbol_of(node)
+        bounds = [part for part in node.findall("boundSymbols/bound/*") if part.tag.endswith("Node")]
+        return [
+            *bounds,
+            *operands_of(node),
+            *node.findall("body/*"),
+            *([] if symbol is None else self.meanings(symbol)),
+        ]
+
+    def walk(self, roots: Iterable[Node], expand: Expand | None = None) -> Iterator[Node]:
+        """Yield each node that the roots lead to, once, in the order of reading."""
+        seen, pending = set(), list(roots)[::-1]
+        while pending:
+            if (node := pending.pop()) not in seen:
+                seen.add(node)
+                yield node
+                pending += reversed((expand or self.expand)(node))
+
+    def unfold(self, node: Node) -> Node:
+        """Return the expression behind names without arguments, LET, labels and instances."""
+        seen = set()
+        while node not in seen and not operands_of(node) and node.find("boundSymbols") is None:
+            seen.add(node)
+            if len(parts := self.expand(node)) == 1:
+                node = parts[0]
+        return node
+
+    def list_overridden_definitions(self) -> list[str]:
+        """Return the names of the definitions in use that the configuration replaces with `<-`, such as Nat."""
+        symbols = (self.written_symbol_of(node) for node in self.walk(self.checked))
+        replaced = (symbol for symbol in symbols if symbol is not None and symbol in self.overrides)
+        return list(dict.fromkeys(origin_of(symbol)[1] for symbol in replaced if symbol.tag == DEFINITION))
+
+    def locate(self, node: Node) -> str:
+        """Return the place of a node in the user's files."""
+        span = span_of(node)
+        return self._locate(span.module, span.line)
+
+
+def origin_of(definition: Node) -> tuple[str, str]:
+    """Return the module in which a definition is written, and its name there, whichever instances lie in between."""
+    body = definition.find("body/*")
+    while body is not None and body.tag == "SubstInNode":
+        body = body_of(body)
+    return span_of(definition if body is None else body).module, name_of(definition).rpartition("!")[2]

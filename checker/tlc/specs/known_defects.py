@@ -1,0 +1,200 @@
+"""Finds expressions that some versions of TLC evaluate wrongly, and rewrites them into ones that they get right.
+
+The numbers are those of TLC's bug tracker. Whether a TLC has a defect is found by asking it, not from its date.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from pathlib import Path
+from typing import NamedTuple
+
+from ..common.config_file import ConfigFile
+from .checked_formulas import CheckedFormulas
+from .spec_tools import Search, Tools
+from .syntax_tree import DEFINITION, Node, body_of, is_variable, operands_of, rewrite_nodes, span_of
+from .workspace import Module, Workspace
+
+
+class Defect(NamedTuple):
+    """A wrong answer. `test` is a true formula that TLC then finds false; `repair` is a template of `rewrite_nodes`."""
+
+    issue: str
+    effect: str
+    test: str
+    repair: str
+
+
+FUNCTION_SETS = Defect(
+    "tlaplus/tlaplus#1407",
+    "can get = and # between sets of functions wrong",
+    "[{} -> {1}] = [{} -> {2}] /\\ [{1} -> {}] = [{2} -> {}]",
+    "{{precede_function : precede_function \\in {}}}",
+)
+IGNORED_EXCEPT = Defect(
+    "tlaplus/tlaplus#1145",
+    "can ignore an EXCEPT on a function that is used as a sequence",
+    "SubSeq([[i \\in 1..2 |-> 0] EXCEPT ![2] = 1], 2, 2)[1] = 1",
+    "(LET PrecedeTLC == INSTANCE TLC IN PrecedeTLC!TLCEval({}))",
+)
+
+CHOICES = ("$IfThenElse", "$Case", "$Pair", "$Except", "$Nop", "'")
+"""The operators whose value is one of their operands, or has its parts."""
+CONSTRUCTORS = ("$Tuple", "$RcdConstructor", "$SetEnumerate", "$SetOfAll", "$FcnConstructor")
+SELECTORS = ("$FcnApply", "$RcdSelect")
+SET_OPERATORS = ("\\union", "\\intersect", "\\")
+LAZY_SETS = ("SUBSET", "$SetOfRcds", "$CartesianProd")
+"""The sets that TLC compares by comparing their operands."""
+MAX_SELECTIONS = 4
+TEST_MODULE = "PrecedeDefect"
+
+
+class Occurrence(NamedTuple):
+    """The first `place` at which a specification may meet a defect, and the expressions whose repair avoids it."""
+
+    defect: Defect
+    place: str
+    causes: frozenset[Node]
+
+    def describe(self) -> str:
+        """Return a clause for the verdict."""
+        return f"this TLC {self.defect.effect}, as at {self.place} ({self.defect.issue})"
+
+
+def find_defects(tools: Tools, workspace: Workspace, formulas: CheckedFormulas) -> list[Occurrence]:
+    """Return one occurrence for each defect that the checked formulas may meet and this TLC has."""
+    flow = _ValueFlow(formulas)
+    found = []
+    for defect, uses in ((FUNCTION_SETS, flow.iter_compared_sets()), (IGNORED_EXCEPT, flow.iter_edited_sequences())):
+        causes = dict(uses)
+        if causes and _has_defect(tools, workspace, defect):
+            place = formulas.locate(next(iter(causes)))
+            found.append(Occurrence(defect, place, frozenset().union(*causes.values())))
+    return found
+
+
+def repair_defects(workspace: Workspace, occurrences: Sequence[Occurrence]) -> bool:
+    """Rewrite the causes in the workspace. Return False if that is impossible: one contains another, or is in a jar."""
+    edits = [(node, occurrence.defect.repair) for occurrence in occurrences for node in occurrence.causes]
+    spans = sorted({span_of(node) for node, _ in edits})
+    for first, second in pairwise(spans):
+        if first.module == second.module and (second.line, second.column) <= (first.last_line, first.last_column):
+            return False
+    return rewrite_nodes(workspace, edits)
+
+
+def _has_defect(tools: Tools, workspace: Workspace, defect: Defect) -> bool:
+    """Return False only if TLC evaluates the defect's test correctly."""
+    alone = workspace.copy()
+    text = f"---- MODULE {TEST_MODULE} ----\nEXTENDS Naturals, Sequences\nASSUME {defect.test}\n====\n"
+    alone.root, alone.modules = TEST_MODULE, {TEST_MODULE: Module(Path(f"{TEST_MODULE}.tla"), text)}
+    process = tools.run_tlc(Search(alone, ConfigFile(""), is_probe=True))
+    return bool(process.stopped or process.exit_status.code or process.output.errors)
+
+
+class _ValueFlow:
+    """Traces values back to where they are built. It merges all calls of an operator, and so may find too much."""
+
+    def __init__(self, formulas: CheckedFormulas) -> None:
+        self.formulas, self.tree = formulas, formulas.tree
+        self.nodes = list(formulas.walk(formulas.checked))
+        self.inputs: dict[Node, list[tuple[Node, int]]] = defaultdict(list)
+        """For a parameter or variable, the expressions that it can equal (0) or be a member of (1)."""
+        passed = [symbol for node in self.nodes if node.tag == "OpArgNode" for symbol in self._list_called(node)]
+        for node in self.nodes:
+            self._record_inputs(node, passed)
+
+    def _list_called(self, node: Node) -> list[Node]:
+        symbol = self.formulas.symbol_of(node)
+        return [symbol] if symbol is not None and symbol.tag == DEFINITION else []
+
+    def _record_inputs(self, node: Node, passed: list[Node]) -> None:
+        """`passed` are the operators that are given as arguments: a call of a parameter may call any of them."""
+        tree, operands, builtin = self.tree, operands_of(node), self.tree.builtin_of(node)
+        for definition in self._list_called(node) or (passed if operands and not builtin else []):
+            parameters = tree.follow_all(definition, "params/*/FormalParamNodeRef")
+            for parameter, operand in zip(parameters, operands, strict=False):
+                self.inputs[parameter].append((operand, 0))
+        for bound in node.iterfind("boundSymbols/bound"):
+            for parameter in tree.follow_all(bound, "FormalParamNodeRef"):
+                self.inputs[parameter].append((bound[-1], 1))
+        if builtin in ("=", "\\in"):
+            left = operands_of(operands[0])[0] if tree.builtin_of(operands[0]) == "'" else operands[0]
+            if (symbol := self.formulas.symbol_of(self.formulas.unfold(left))) is not None and is_variable(symbol):
+                self.inputs[symbol].append((operands[1], int(builtin == "\\in")))
+
+    def iter_compared_sets(self) -> Iterator[tuple[Node, set[Node]]]:
+        """Yield each comparison that may have a set `[S -> T]` on both sides, with those sets."""
+        if not any(self.tree.builtin_of(node) == "$SetOfFcns" for node in self.nodes):
+            return
+        for node in self.nodes:
+            builtin = self.tree.builtin_of(node)
+            if builtin in ("=", "/=", "\\in", "\\notin", "\\subseteq"):
+                left, right = operands_of(node)
+                first = self._find_function_sets(left, int(builtin == "\\subseteq"))
+                if first and (second := self._find_function_sets(right, int(builtin not in ("=", "/=")))):
+                    yield node, first | second
+
+    def _find_function_sets(self, start: Node, selections: int) -> set[Node]:
+        """Return the sets of functions that can be in the value of `start`, after so many selections of a part."""
+        found, seen, pending = set(), set(), [(start, selections)]
+        while pending:
+            node, count = entry = pending.pop()
+            if entry in seen or count > MAX_SELECTIONS:
+                continue
+            seen.add(entry)
+            if self.tree.builtin_of(node) == "$SetOfFcns" and not count:
+                found.add(node)
+            pending += self._list_sources(node, count)
+        return found
+
+    def _list_sources(self, node: Node, count: int) -> list[tuple[Node, int]]:
+        builtin, operands = self.tree.builtin_of(node), operands_of(node)
+        if builtin in CHOICES or (builtin in LAZY_SETS and not count):
+            return [(operand, count) for operand in operands]
+        if builtin in CONSTRUCTORS:
+            return [(operand, max(count - 1, 0)) for operand in operands]
+        if builtin in SELECTORS:
+            return [(operands[0], count + 1)]
+        if builtin in SET_OPERATORS:
+            return [(operand, max(count, 1)) for operand in operands]
+        if builtin in ("$BoundedChoose", "$SubsetOf"):
+            domain = node.findall("boundSymbols/bound/*")[-1]
+            return [(domain, count + 1 if builtin == "$BoundedChoose" else max(count, 1))]
+        if (symbol := self.formulas.symbol_of(node)) is None:
+            return [(body, count) for body in node.findall("body/*")]
+        sources = [(meaning, 0) for meaning in self.formulas.meanings(symbol)] + self.inputs.get(symbol, [])
+        return [(source, count + more) for source, more in sources]
+
+    def iter_edited_sequences(self) -> Iterator[tuple[Node, set[Node]]]:
+        """Yield each operator of Sequences that may get `[[x \\in S |-> e] EXCEPT ...]`, with those EXCEPTs."""
+        for node in self.nodes:
+            if self.formulas.origin(node)[0] == "Sequences" and span_of(node).module != "Sequences":
+                edits = {
+                    edit
+                    for edit in self.formulas.walk(operands_of(node), self._list_unevaluated)
+                    if self.tree.builtin_of(edit) == "$Except" and self._is_function_constructor(edit)
+                }
+                if edits:
+                    yield node, edits
+
+    def _is_function_constructor(self, edit: Node) -> bool:
+        """Return whether the function that one or several EXCEPTs change may be `[x \\in S |-> e]`."""
+
+        def expand(node: Node) -> list[Node]:
+            return operands_of(node)[:1] if self.tree.builtin_of(node) == "$Except" else self._list_unevaluated(node)
+
+        return any(self.tree.builtin_of(node) == "$FcnConstructor" for node in self.formulas.walk([edit], expand))
+
+    def _list_unevaluated(self, node: Node) -> list[Node]:
+        """Return the expressions whose value a node hands on as it is. TLC evaluates that of a variable in full."""
+        builtin, symbol = self.tree.builtin_of(node), self.formulas.symbol_of(node)
+        if symbol is None:
+            return [body_of(node)] if node.find("body") is not None else []
+        if builtin:
+            return operands_of(node) if builtin in ("$IfThenElse", "$Case", "$Pair") else []
+        if is_variable(symbol) or self.formulas.origin(node)[0] in ("Sequences", "TLC"):
+            return []
+        return [*self.formulas.meanings(symbol), *(source for source, more in self.inputs.get(symbol, []) if not more)]

@@ -1,0 +1,215 @@
+"""Writes the TLA+ with which TLC takes the steps of a counterexample again, for `step_probes`.
+
+The probes form one chain of states. In each, TLC evaluates Next, compares every successor with the counterexample's
+next state, prints what it finds, and then moves on to the next probe. A step has these *trials*:
+
+    0       the state as it is: print the calls of each way to take the step
+    1       without any of the candidate messages: if the step is still possible, it needs none
+    k + 1   without candidate k, and without those that earlier trials found needless
+
+The definitions report their calls in a register of TLC. Since TLC tries the disjuncts of an action depth first, each
+with all that follows it, `push \\/ (pop /\\ FALSE)` keeps the register equal to the calls on the current branch.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from ..common.config_file import KEYWORDS, ConfigFile
+from ..common.values import Value, format_value, record
+from ..traces.message_containers import Container
+from ..traces.tla_trace import Member, TlaTrace
+from .action_calls import NextAction
+from .spec_recheck import name_model_values
+from .spec_tools import Search
+from .syntax_tree import rewrite_nodes
+from .workspace import HEADER, Module
+
+MAX_WAYS = 16
+"""The most ways to take one step that are printed."""
+CALLS_MODULE = r"""---- MODULE PrecedeCalls ----
+LOCAL INSTANCE TLC
+LOCAL INSTANCE Sequences
+PrecedePush(entry) == \E calls \in {TLCGet(1)} : TLCSet(1, Append(calls, entry)) \/ (TLCSet(1, calls) /\ FALSE)
+PrecedeEnter(name) == name \in TLCGet(2) /\ PrecedePush(<<name>>)
+===="""
+STEPS_MODULE = r"""---- MODULE PrecedeSteps ----
+LOCAL INSTANCE TLC
+LOCAL INSTANCE Sequences
+LOCAL INSTANCE Integers
+LOCAL INSTANCE FiniteSets
+$DATA
+\* Registers: 1 the calls so far, 2 the definitions that may be entered, 3 the ways found, 4 the definitions in them.
+PrecedeSay(words) == PrintT(<<"precede begins">> \o words \o <<"precede ends">>)
+RECURSIVE PrecedeWithout(_, _, _), PrecedeText(_)
+PrecedeWithout(value, members, depth) ==
+  IF members = {} THEN value ELSE
+  LET one == PrecedeMembers[CHOOSE i \in members : TRUE]
+      gone == {PrecedeMembers[i].p_value : i \in members}
+      At(key) == {i \in members : PrecedeMembers[i].p_keys[depth] = key}
+  IN TLCEval(CASE Len(one.p_keys) >= depth ->
+                    [k \in DOMAIN value |-> PrecedeWithout(value[k], TLCEval(At(k)), depth + 1)]
+               [] OTHER -> CASE one.p_kind = "p_set" -> value \ gone
+                             [] one.p_kind = "p_bag" -> [m \in DOMAIN value \ gone |-> value[m]]
+                             [] OTHER -> [m \in DOMAIN value |-> IF m \in gone THEN 0 ELSE value[m]])
+\* A text that does not depend on the order of fields. Unlike values, texts can be compared whatever their types.
+PrecedeText(value) ==
+  LET first == SubSeq(ToString(value), 1, 1)
+  IN CASE first \in {"<", "[", "("} ->
+            "f" \o ToString({PrecedeText(k) \o ":" \o PrecedeText(value[k]) : k \in DOMAIN value})
+       [] first = "{" -> ToString({PrecedeText(m) : m \in value})
+       [] OTHER -> ToString(value)
+PrecedeSame(a, b) == IF PrecedeByText THEN \A i \in DOMAIN b : PrecedeText(a[i]) = PrecedeText(b[i]) ELSE a = b
+PrecedeAbsent(probe) ==
+  LET members == PrecedeSteps[probe.p_step].p_members
+  IN CASE probe.p_trial = 0 -> {}
+       [] probe.p_trial = 1 -> {members[k] : k \in DOMAIN members}
+       [] OTHER -> probe.p_needless \cup {members[probe.p_trial - 1]}
+PrecedeFirst(step) == [p_step |-> step, p_trial |-> 0, p_needless |-> {}]
+PrecedeBefore(probe) ==
+  PrecedeWithout(PrecedeStates[PrecedeSteps[probe.p_step].p_number], TLCEval(PrecedeAbsent(probe)), 1)
+PrecedeBegin(probe) ==
+  /\ PrecedeSay(<<"trial", PrecedeSteps[probe.p_step].p_number, probe.p_trial>>)
+  /\ TLCSet(1, <<>>) /\ TLCSet(3, {})
+  /\ IF probe.p_trial = 0 THEN TLCSet(2, PrecedeNames) /\ TLCSet(4, {}) ELSE TLCSet(2, TLCGet(4))
+PrecedeNote(probe, state) ==
+  \E step \in {PrecedeSteps[probe.p_step]}, calls \in {TLCGet(1)}, absent \in {PrecedeAbsent(probe)} :
+  \E names \in {{calls[i][1] : i \in DOMAIN calls}} :
+    /\ Cardinality(TLCGet(3)) < (IF probe.p_trial = 0 THEN $MAX_WAYS ELSE 1)
+    /\ step.p_names \subseteq names
+    /\ PrecedeSame(PrecedeWithout(state, absent, 1), PrecedeWithout(PrecedeStates[step.p_number + 1], absent, 1))
+    /\ ToString(calls) \notin TLCGet(3)
+    /\ TLCSet(3, TLCEval(TLCGet(3) \cup {ToString(calls)}))
+    /\ IF probe.p_trial = 0 THEN TLCSet(4, TLCEval(TLCGet(4) \cup names)) /\ PrecedeSay(<<"calls", calls>>)
+                            ELSE PrecedeSay(<<"possible">>)
+\* The set of the next probe, which is empty after the last.
+PrecedeFollowing(probe) ==
+  LET step == PrecedeSteps[probe.p_step]
+      possible == TLCGet(3) # {}
+      later == ((probe.p_trial + 1)..(Len(step.p_members) + 1)) \ step.p_skipped
+      done == later = {} \/ step.p_members = <<>> \/ (probe.p_trial = 0 /\ ~possible) \/ (probe.p_trial = 1 /\ possible)
+  IN IF ~done THEN {[probe EXCEPT !.p_trial = CHOOSE t \in later : \A u \in later : t <= u,
+                                  !.p_needless = IF possible THEN TLCEval(PrecedeAbsent(probe)) ELSE @]}
+     ELSE IF PrecedeSay(<<"done">>) /\ probe.p_step < Len(PrecedeSteps) THEN {PrecedeFirst(probe.p_step + 1)} ELSE {}
+===="""
+
+
+@dataclass
+class StepProbe:
+    """The questions about step `number`: its action must call `name`, if one is given, and may need the `candidates`.
+    The `skipped` trials ended in an evaluation error before."""
+
+    number: int
+    name: str
+    candidates: Sequence[Member]
+    skipped: set[int] = field(default_factory=set)
+
+
+@dataclass
+class ProbeWriter:
+    """Makes searches that probe a `trace` of `search`. `containers` has the container of each candidate message."""
+
+    search: Search
+    trace: TlaTrace
+    action: NextAction
+    containers: Mapping[Member, Container]
+    compares_texts: bool = False
+
+    def build_search(self, probes: Sequence[StepProbe]) -> Search:
+        """Return the search that answers these probes in order."""
+        search = Search(self.search.workspace.copy(), ConfigFile(self.search.config.text), is_probe=True)
+        workspace, config = search.workspace, search.config
+        edits = [
+            (
+                one.body,
+                f'(PrecedeEnter("{name}") /\\ ({{}}) /\\ PrecedePush(<<"{name}", <<{", ".join(one.parameters)}>>>>))',
+            )
+            for name, one in self.action.definitions.items()
+        ]
+        rewrite_nodes(workspace, edits)
+        for name, module in workspace.modules.items():
+            if name == workspace.root or "PrecedeEnter" in module.text:
+                _extend(module, "PrecedeCalls, PrecedeSteps" if name == workspace.root else "PrecedeCalls")
+        constants: dict[str, str] = {}
+        steps = STEPS_MODULE.replace("$MAX_WAYS", str(MAX_WAYS)).replace("$DATA", self._format_data(probes, constants))
+        workspace.modules["PrecedeCalls"] = Module(Path("PrecedeCalls.tla"), CALLS_MODULE)
+        workspace.modules["PrecedeSteps"] = Module(Path("PrecedeSteps.tla"), steps)
+        for definition in self._list_root_definitions():
+            workspace.define(definition, "the counterexample")
+        for keyword in set(KEYWORDS.values()) - {"CONSTANT"}:
+            config.replace(keyword)
+        for model_value, constant in constants.items():
+            config.assign(constant, f"= {model_value}")
+        config.replace("INIT", ["PrecedeInit"])
+        config.replace("NEXT", ["PrecedeNext"])
+        return search
+
+    def _list_root_definitions(self) -> list[str]:
+        variables = list(self.trace.states[0])
+
+        def assign(probe: str, prime: str) -> str:
+            values = (f"{name}{prime} = precede_state[{index}]" for index, name in enumerate(variables, 1))
+            conjuncts = " /\\ ".join([f"precede_probe{prime} = {probe}", *values])
+            return f"\\E precede_state \\in {{PrecedeBefore({probe})}} : {conjuncts}"
+
+        successor = ", ".join(f"{name}'" for name in variables)
+        noted = f"\\E precede_state \\in {{<<{successor}>>}} : PrecedeNote(precede_probe, precede_state)"
+        following = f"\\E precede_next \\in PrecedeFollowing(precede_probe) : {assign('precede_next', chr(39))}"
+        return [
+            "VARIABLE precede_probe",
+            f"PrecedeInit == {assign('PrecedeFirst(1)', '')}",
+            f"PrecedeTry == ({self.action.text}) /\\ ({noted}) /\\ FALSE",
+            f"PrecedeNext == PrecedeBegin(precede_probe) /\\ (PrecedeTry \\/ ({following}))",
+        ]
+
+    def _format_data(self, probes: Sequence[StepProbe], constants: dict[str, str]) -> str:
+        """Return the definitions of the states, the candidates and the probes. `constants` collects model values."""
+        variables = list(self.trace.states[0])
+        members = list(dict.fromkeys(member for probe in probes for member in probe.candidates))
+        numbers = {member: number for number, member in enumerate(members, 1)}
+        data: dict[str, Value] = {
+            "States": tuple(tuple(map(state.get, variables)) for state in self.trace.states[: probes[-1].number + 1]),
+            "Members": tuple(
+                record(
+                    p_keys=(variables.index(member.variable) + 1, *member.keys),
+                    p_value=member.value,
+                    p_kind=_name_kind(self.containers[member]),
+                )
+                for member in members
+            ),
+            "Steps": tuple(
+                record(
+                    p_number=probe.number,
+                    p_names=frozenset(filter(None, [probe.name])),
+                    p_members=tuple(numbers[member] for member in probe.candidates),
+                    p_skipped=frozenset(probe.skipped),
+                )
+                for probe in probes
+            ),
+            "Names": frozenset(self.action.definitions),
+            "ByText": self.compares_texts,
+        }
+        model_values = set(self.search.config.names("CONSTANT"))
+        lines = [
+            f"Precede{name} == {format_value(name_model_values(value, model_values, constants))}"
+            for name, value in data.items()
+        ]
+        return "\n".join([*(f"CONSTANT {constant}" for constant in constants.values()), *lines])
+
+
+def _name_kind(container: Container) -> str:
+    if container.is_bag:
+        return "p_counts" if container.has_fixed_domain else "p_bag"
+    return "p_set"
+
+
+def _extend(module: Module, names: str) -> None:
+    """Add modules to the end of a module's EXTENDS. TLC orders strings as it first meets them, so these come last."""
+    header = HEADER.search(module.code)
+    start = header.end() if header else 0
+    extends = re.compile(r"\s*EXTENDS\s+\w+(?:\s*,\s*\w+)*").match(module.code, start)
+    end, addition = (extends.end(), f", {names}") if extends else (start, f" EXTENDS {names} ")
+    module.text = module.text[:end] + addition + module.text[end:]

@@ -1,0 +1,221 @@
+"""Splits a PROPERTY into its conjuncts, and tells on what TLC evaluates each: initial states, states, steps or runs.
+
+A formula without a temporal operator speaks of the first state of a behaviour only. That is meant in the initial
+predicate of `Init /\\ [][Next]_vars`, and is usually a mistake anywhere else.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import NamedTuple
+
+from ..common.config_file import ConfigFile
+from .syntax_tree import (
+    CONJUNCTIONS,
+    DECLARATION,
+    DEFINITION,
+    DISJUNCTIONS,
+    Level,
+    Node,
+    SyntaxTree,
+    body_of,
+    is_variable,
+    level_of,
+    name_of,
+    operands_of,
+)
+
+NEGATION = "\\lnot"
+CONNECTIVES = ("=>", "$IfThenElse", "$BoundedExists", "$BoundedForall", NEGATION, *CONJUNCTIONS, *DISJUNCTIONS)
+"""The operators that leave their operands to speak of the first state, where one can make the others irrelevant."""
+
+
+class Role(Enum):
+    """What a conjunct of a property says."""
+
+    CONSTANT = auto()
+    """It depends on no variable."""
+    STATE_PREDICATE = auto()
+    """It has no temporal operator, and is not an initial predicate."""
+    INITIAL_PREDICATE = auto()
+    """It has no temporal operator, and stands beside a `[][A]_v`."""
+    ALWAYS = auto()
+    """`[]P` for a state predicate P."""
+    STEPS = auto()
+    """`[][A]_v`."""
+    CONDITIONAL = auto()
+    """A temporal formula that applies only after certain initial states, as `P => <>Q`."""
+    LIVENESS = auto()
+    """Any other temporal formula."""
+
+
+class Part(NamedTuple):
+    """A conjunct. A conditional one has `cuts`: each temporal operand, with the Boolean that works against it."""
+
+    role: Role
+    node: Node
+    cuts: tuple[tuple[Node, str], ...] = ()
+
+
+@dataclass(frozen=True)
+class _Term:
+    """An expression, with the values of the parameters, substitutions and overrides that are in force in it."""
+
+    node: Node
+    bindings: Mapping[Node, _Term]
+
+
+class PropertyReader:
+    """Reads the formulas of a specification as TLC does, with the overrides `A <- B` of its configuration."""
+
+    def __init__(self, tree: SyntaxTree, config: ConfigFile) -> None:
+        self.tree = tree
+        self._overrides = {
+            tree.symbols[name]: tree.definitions[replacement]
+            for name, replacement in config.list_overrides().items()
+            if name in tree.symbols and replacement in tree.definitions
+        }
+
+    def split(self, name: str) -> list[Part]:
+        """Return the conjuncts of the property with this name, which must be among the tree's definitions."""
+        return self._split_definition(self.tree.definitions[name], {}, ())
+
+    def is_constant(self, name: str) -> bool:
+        """Return whether the definition with this name depends on no variable."""
+        definition = self.tree.definitions[name]
+        return self._is_constant(_Term(self._overrides.get(definition, definition), {}))
+
+    def reads_constant(self, name: str) -> bool:
+        """Return whether the definition with this name depends on a symbol that is declared with CONSTANT."""
+        definition = self.tree.definitions[name]
+        symbols = self.tree.iter_dependencies(self._overrides.get(definition, definition))
+        return any(symbol.tag == DECLARATION and not is_variable(symbol) for symbol in symbols)
+
+    def uses(self, name: str, operator: str) -> bool:
+        """Return whether the definition with this name applies an operator, directly or not."""
+        symbols = self._iter_symbols(_Term(self.tree.definitions[name], {}))
+        return any(name_of(symbol).rpartition("!")[2] == operator for symbol in symbols)
+
+    def _split_definition(
+        self, definition: Node, bindings: Mapping[Node, _Term], entered: tuple[Node, ...]
+    ) -> list[Part]:
+        """Split the body of a definition. `entered` are the definitions around it."""
+        body = body_of(self._overrides.get(definition, definition))
+        parts = self._split(_Term(body, bindings), (*entered, definition))
+        roles = {part.role for part in parts}
+        # In `Small /\ Spec`, the steps already have their initial predicate inside Spec, so Small is none.
+        if Role.STEPS in roles and Role.INITIAL_PREDICATE not in roles:
+            return [
+                part._replace(role=Role.INITIAL_PREDICATE) if part.role is Role.STATE_PREDICATE else part
+                for part in parts
+            ]
+        return parts
+
+    def _split(self, term: _Term, entered: tuple[Node, ...]) -> list[Part]:
+        tree, node, bindings = self.tree, term.node, term.bindings
+        if self._is_constant(term):
+            return [Part(Role.CONSTANT, node)]
+        if self._level(term) <= Level.STATE:
+            return [Part(Role.STATE_PREDICATE, node)]
+        if node.tag == "SubstInNode":
+            pairs = node.iterfind("substs/Subst")
+            substituted = {tree.follow(declared): _Term(value, bindings) for declared, value in pairs}
+            return self._split(_Term(body_of(node), {**bindings, **substituted}), entered)
+        if node.tag in ("LetInNode", "LabelNode"):
+            return self._split(_Term(body_of(node), bindings), entered)
+        operator = tree.operator_of(node)
+        operands = [_Term(operand, bindings) for operand in operands_of(node)]
+        if operator is not None and operator in bindings and not operands:
+            return self._split(bindings[operator], entered)
+        if operator is not None and operator.tag == DEFINITION and operator not in entered:
+            parameters = tree.follow_all(self._overrides.get(operator, operator), "params/*/FormalParamNodeRef")
+            return self._split_definition(
+                operator, {**bindings, **dict(zip(parameters, operands, strict=False))}, entered
+            )
+        if tree.builtin_of(node) in (*CONJUNCTIONS, "$BoundedForall", "$Nop"):
+            return [part for operand in operands for part in self._split(operand, entered)]
+        return [self._classify_temporal(term, operands)]
+
+    def _classify_temporal(self, term: _Term, operands: list[_Term]) -> Part:
+        """Return the part for a temporal formula that is no conjunction."""
+        node, builtin = term.node, self.tree.builtin_of(term.node)
+        temporal = [operand for operand in operands if self._level(operand) == Level.TEMPORAL]
+        if builtin == "[]" and not temporal:
+            return Part(Role.ALWAYS if self._level(operands[0]) <= Level.STATE else Role.STEPS, node)
+        atoms = list(self._iter_atoms(term, is_negated=False))
+        cuts = tuple(
+            (atom.node, "TRUE" if is_negated else "FALSE")
+            for atom, is_negated in atoms
+            if self._level(atom) == Level.TEMPORAL
+        )
+        if any(self._is_condition(atom) for atom, _ in atoms):
+            return Part(Role.CONDITIONAL, node, cuts)
+        return Part(Role.LIVENESS, node)
+
+    def _is_condition(self, atom: _Term) -> bool:
+        # TLC itself refuses a property that a constant condition makes true, so only conditions on the state count.
+        return self._level(atom) < Level.TEMPORAL and not self._is_constant(atom)
+
+    def _unfold(self, term: _Term) -> _Term | None:
+        """Return what a name, a parameter, a LET or a label stands for; None for any other term."""
+        if term.node.tag in ("LetInNode", "LabelNode"):
+            return _Term(body_of(term.node), term.bindings)
+        operator = self.tree.operator_of(term.node)
+        operands = [_Term(operand, term.bindings) for operand in operands_of(term.node)]
+        if operator is not None and operator in term.bindings and not operands:
+            return term.bindings[operator]
+        if operator is None or operator.tag != DEFINITION:
+            return None
+        definition = self._overrides.get(operator, operator)
+        parameters = self.tree.follow_all(definition, "params/*/FormalParamNodeRef")
+        return _Term(body_of(definition), {**term.bindings, **dict(zip(parameters, operands, strict=False))})
+
+    def _iter_atoms(
+        self, term: _Term, is_negated: bool, entered: tuple[Node, ...] = ()
+    ) -> Iterator[tuple[_Term, bool]]:
+        """Yield the formulas that `CONNECTIVES` join to a temporal one, each with whether it stands negated."""
+        builtin = self.tree.builtin_of(term.node)
+        if self._level(term) < Level.TEMPORAL:
+            yield term, is_negated
+            return
+        if builtin not in CONNECTIVES:
+            body = None if term.node in entered else self._unfold(term)
+            inner = list(self._iter_atoms(body, is_negated, (*entered, term.node))) if body else []
+            # A definition without a condition stays whole: the specification may use it too, so it must not be cut.
+            yield from inner if any(self._is_condition(atom) for atom, _ in inner) else [(term, is_negated)]
+            return
+        for index, operand in enumerate(operands_of(term.node)):
+            negates = builtin == NEGATION or (builtin == "=>" and index == 0)
+            is_operand_negated = not is_negated if negates else is_negated
+            yield from self._iter_atoms(_Term(operand, term.bindings), is_operand_negated, entered)
+
+    def _is_constant(self, term: _Term) -> bool:
+        """Return whether a term reads no variable. Unlike its level, this also tells for `[]TRUE`."""
+        return not any(is_variable(symbol) or _reads_search(symbol) for symbol in self._iter_symbols(term))
+
+    def _level(self, term: _Term) -> Level:
+        """Return the level of a term: that of its text, or the higher one of what is put in for its symbols."""
+        levels = [level_of(term.node)]
+        for symbol in self.tree.iter_dependencies(term.node):
+            if symbol in term.bindings:
+                levels.append(self._level(term.bindings[symbol]))
+            elif symbol in self._overrides:
+                levels.append(level_of(self._overrides[symbol]))
+        # ENABLED lowers the level of an action, but nothing lowers that of a temporal formula.
+        return Level.TEMPORAL if Level.TEMPORAL in levels else max(levels[0], min(max(levels), Level.STATE))
+
+    def _iter_symbols(self, term: _Term) -> Iterator[Node]:
+        for symbol in self.tree.iter_dependencies(term.node):
+            if symbol in term.bindings:
+                yield from self._iter_symbols(term.bindings[symbol])
+            elif symbol in self._overrides:
+                yield from self.tree.iter_dependencies(self._overrides[symbol])
+            else:
+                yield symbol
+
+
+def _reads_search(symbol: Node) -> bool:
+    """Return whether a symbol is an operator of TLC whose value changes during the search, as `TLCGet("level")`."""
+    return name_of(symbol).rpartition("!")[2] in ("TLCGet", "Trace")

@@ -1,0 +1,141 @@
+"""Turns TLC's complaints about a user's specification into one line that begins with the file and the line."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+
+from precede.checker.support.java import HOW_TO_UPDATE, Jar
+from ..common.config_file import ConfigFile
+from ..common.output import TlcOutput
+from ..traces.tla_trace import SPAN, locate_error
+from .workspace import Workspace
+
+NEWER_MODULES = ("TLCExt", "Json")
+COMMUNITY_MODULES = re.compile(
+    "BagsExt|Bitwise|CSV|Combinatorics|DifferentialEquations|DyadicRationals|FiniteSetsExt|Folds|Functions|GraphViz|"
+    "Graphs|HTML|IOUtils|Relation|SVG|SequencesExt|ShiViz|Statistics|UndirectedGraphs|VectorClocks"
+)
+NEWER_FEATURES = re.compile(r'TLCGet\("?(?:config|spec|stats|revision|action|generated|all|-1)\b[^)]*\)|TLCSet\("\w+"')
+"""Uses of TLCGet and TLCSet that the TLC of January 2020 does not know."""
+CONFIGURATION_CODES = frozenset([*range(2222, 2244), 2245, *range(2272, 2275), 2281, *range(5001, 5007)])
+INCOMPLETE_SUCCESSOR = 2109
+MISSING_MODULE = re.compile(r"Cannot find source file for module (\w+)")
+PARSED_FILE = re.compile(r"Parsing file (?:.*[/\\])?(\w+)\.tla")
+POSITION = re.compile(r"\bline (\d{1,9}), col(?:umn)? \d+")
+BOILERPLATE = re.compile(
+    r"TLC threw an unexpected exception\..*?The exception was a \S+ :? ?"
+    r"|Attempted to apply the operator overridden by the Java method .*?but it produced the following error: "
+    r"|TLC found an error in the configuration file at line \d+ "
+)
+MAX_MESSAGE = 400
+
+
+def explain_parse_error(lines: Sequence[str], workspace: Workspace, jar: Jar) -> str:
+    """Return the first error in the output of the parser SANY."""
+    text = "\n".join(lines)
+    if missing := MISSING_MODULE.search(text):
+        return _explain_missing_module(missing[1], workspace, jar)
+    before, is_syntax, after = re.sub(r"Lexical error", r"***Parse Error***\nLexical error", text).partition(
+        "***Parse Error***"
+    )
+    if is_syntax:
+        module = (PARSED_FILE.findall(before) or [workspace.root])[-1]
+        return _explain_syntax_error(after.replace("***Parse Error***", ""), module, workspace, jar)
+    errors = re.split(r"\*\*\* (?:Errors|Abort messages): \d+", text, maxsplit=1)[-1]
+    span = SPAN.search(errors)
+    if span is None:
+        cause = " ".join(
+            line for line in errors.split("\n")[:6] if not line.startswith(("Parsing", "Unknown location"))
+        )
+        return f"{workspace.locate(workspace.root)}: {_shorten(cause) or 'TLC cannot parse it'}"
+    first = re.split(rf"\n(?:{SPAN.pattern}$|\*\*\* |Semantic processing)", errors[span.end() :], flags=re.MULTILINE)[0]
+    message = f"{workspace.locate(span['module'], int(span['line']))}: {replace_spans(_shorten(first), workspace)}"
+    if workspace.missing_proof_libraries and "Unknown operator" in first:
+        libraries = ", ".join(workspace.missing_proof_libraries)
+        message += f" It may come from {libraries}, which is missing: name the library of TLAPS with --library."
+    return message
+
+
+def _explain_syntax_error(text: str, module: str, workspace: Workspace, jar: Jar) -> str:
+    cause, _, stack = re.split("Fatal errors", text)[0].partition("Residual stack trace follows:")
+    position, opened = POSITION.search(cause) or POSITION.search(stack), POSITION.search(stack)
+    line = int(position[1]) if position else None
+    message = f"{workspace.locate(module, line)}: syntax error: {_shorten(cause)}"
+    if opened and int(opened[1]) != line:
+        message += f"; the unfinished part begins at {workspace.locate(module, int(opened[1]))}"
+    if jar.is_old and "Lexical" in cause and not re.sub(r'".*"', "", workspace.read_source(module)).isascii():
+        message += f"; Unicode symbols need a newer TLC: {HOW_TO_UPDATE}"
+    return message
+
+
+def _explain_missing_module(name: str, workspace: Workspace, jar: Jar) -> str:
+    places = (
+        workspace.locate(importer, line)
+        for importer, module in workspace.modules.items()
+        for imported, line in module.list_imports()
+        if imported == name
+    )
+    if name in NEWER_MODULES:
+        advice = f"it needs a newer TLC than {jar.version}: {HOW_TO_UPDATE}"
+    elif COMMUNITY_MODULES.fullmatch(name):
+        advice = "it is one of the CommunityModules (https://github.com/tlaplus/CommunityModules): name their folder or"
+        advice += " jar with --library" + (", and a current TLC with --jar" if jar.is_old else "")
+    else:
+        advice = f"put {name}.tla beside the specification, or name its folder with --library"
+    return f"{next(places, workspace.locate(workspace.root))}: the module {name} is missing; {advice}"
+
+
+def explain_configuration_error(output: TlcOutput, file: Path | None, config: ConfigFile, workspace: Workspace) -> str:
+    """Return TLC's first error about the configuration. `config` is the text of `file`, without our changes."""
+    error = output.errors[0]
+    message = clean_error(error, workspace)
+    if constant := re.search(r"constant parameter (\w+) is not assigned", error):
+        message += f" Give --constant {constant[1]}=VALUE."
+    numbered = re.search(r"configuration file at line (\d{1,9})", error)
+    named = re.search(r"(\w+) specified in the|undefined identifier (\w+)|identifier (\w+) does not", error)
+    line = None
+    if numbered:  # TLC may name a line that precede added after the user's last one
+        line = min(int(numbered[1]), config.line_of(len(config.text.rstrip())))
+    elif named:
+        line = config.find_line(next(filter(None, named.groups())))
+    if file is None:
+        return f"{workspace.locate(workspace.root)} has no configuration file: {message}"
+    return f"{file}:{line}: {message}" if line else f"{file}: {message}"
+
+
+def explain_evaluation_error(output: TlcOutput, workspace: Workspace, jar: Jar) -> tuple[str, str]:
+    """Return the message of TLC's first error, and its place."""
+    error = output.errors[0]
+    action = "".join(output.actions[-1:]) if INCOMPLETE_SUCCESSOR in output.codes else ""
+    spans = [span for span in SPAN.finditer(f"{action} {error}") if span["module"] in workspace.modules]
+    formula = re.search(r"(?:invariant|property) (\w+)", error)
+    # The most precise place that is known: from the call stack, from the message, the formula's definition, the file.
+    place = locate_error(output, workspace.locate, workspace.modules.__contains__)
+    if not place and spans:
+        place = workspace.locate(spans[-1]["module"], int(spans[-1]["line"]))
+    if not place and formula:
+        place = workspace.locate_definition(formula[1]) or ""
+    place = place or workspace.locate(workspace.root)
+    message = clean_error(error, workspace)
+    if jar.is_old and re.search("TLC[GS]et", error):
+        used = (NEWER_FEATURES.search(module.code) for module in workspace.modules.values())
+        feature = next((found[0] for found in used if found), None)
+        message += f" {feature} needs a newer TLC." if feature else ""
+    return message, place
+
+
+def clean_error(error: str, workspace: Workspace) -> str:
+    """Return a message of TLC without its standard phrases, and with places in the user's files."""
+    return _shorten(replace_spans(BOILERPLATE.sub("", error), workspace))
+
+
+def replace_spans(text: str, workspace: Workspace) -> str:
+    """Replace each "line 1, col 2 to line 3, col 4 of module M" by file:line."""
+    return SPAN.sub(lambda span: workspace.locate(span["module"], int(span["line"])), text)
+
+
+def _shorten(text: str) -> str:
+    text = " ".join(text.split())
+    return text if len(text) <= MAX_MESSAGE else f"{text[: MAX_MESSAGE // 2]} ... {text[-MAX_MESSAGE // 2 :]}"

@@ -1,0 +1,204 @@
+"""Counts what TLC evaluated for each formula, after a complete search in which it reported no error.
+
+TLC says "no error" also if it had nothing to evaluate. Where its counts do not tell, a *probe* does: a further search
+with one changed formula, whose violation shows that the user's formula had something to say.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from precede.checker.support.progress import join_with_and
+from precede.checker.support.verdicts import Verdict, require_evidence
+from ..common.output import TlcOutput, source_span
+from .property_parts import Part, PropertyReader, Role
+from .spec_tools import Search, Tools
+from .syntax_tree import SyntaxTree, rewrite_nodes, span_of
+
+PROBE = "PrecedeProbe"
+MAX_QUOTE = 60
+
+
+@dataclass(frozen=True)
+class Count:
+    """The number of states or steps on which a formula was evaluated. If it is 0, `reason` and `remedy` explain."""
+
+    evaluated: int
+    reason: str = ""
+    remedy: str = ""
+
+
+@dataclass
+class Evidence:
+    """The count for each formula. `scopes` has a remark for each property that is not checked quite as it reads."""
+
+    counts: dict[str, Count] = field(default_factory=dict)
+    scopes: dict[str, str] = field(default_factory=dict)
+    whole: Count | None = None
+    """Set if the search as a whole checked nothing."""
+
+    def explain_lack(self) -> str | None:
+        """Return why "no error" does not mean "holds"; None if it does."""
+        nothing = Count(
+            0, "there is no invariant, property or assertion, and no check for deadlock",
+            "give --invariant or --property",
+        )  # fmt: skip
+        for count in [self.whole] if self.whole else self.counts.values() or [nothing]:
+            checked = require_evidence(Verdict.HOLDS, count.evaluated, reason=count.reason, remedy=count.remedy)
+            if checked.verdict is not Verdict.HOLDS:
+                return checked.note
+        return None
+
+
+def collect_evidence(tools: Tools, search: Search, output: TlcOutput, tree: SyntaxTree) -> Evidence:
+    """Return the evidence of a complete search without an error. A probe that is stopped sets `tools.stopped`."""
+    config = search.config
+    formulas = config.names("INVARIANT") + config.names("PROPERTY")
+    if not config.has_behaviours:
+        lack = Count(0, "the configuration names no behaviour to explore", "give it SPECIFICATION, or INIT and NEXT")
+        if formulas or not tree.assumptions:
+            return Evidence(dict.fromkeys(formulas, lack), whole=lack)
+        return Evidence({"assumptions": Count(len(tree.assumptions))})
+    counter = _EvidenceCounter(tools, search, output, tree)
+    if empty := counter.find_empty_search():
+        return Evidence(dict.fromkeys(formulas, empty), whole=empty)
+    return counter.count_all()
+
+
+class _EvidenceCounter:
+    """Counts for a search of behaviours."""
+
+    def __init__(self, tools: Tools, search: Search, output: TlcOutput, tree: SyntaxTree) -> None:
+        self.tools, self.search, self.output, self.tree = tools, search, output, tree
+        self.config = search.config
+        self.reader = PropertyReader(tree, self.config)
+        self.evidence = Evidence()
+        self.states = output.distinct or 0
+        self.initial_states = output.initial_states or 0
+        self.steps = max(0, (output.generated or 0) - self.initial_states)
+        self.constraints = join_with_and(self.config.constraints) if self.config.constraints else ""
+
+    def find_empty_search(self) -> Count | None:
+        """Return the count 0 if there is no initial state, or the constraints let the search go nowhere."""
+        if not self.output.generated:
+            return Count(0, "there is no initial state", "check the initial predicate and the constants")
+        if not self.states:
+            return Count(0, f"the constraint {self.constraints} excludes every initial state", "weaken it")
+        if self.constraints and self.steps and self.output.depth == 1 and not self._is_any_step_allowed():
+            return Count(0, f"the constraint {self.constraints} excludes every step", "weaken it")
+        return None
+
+    def count_all(self) -> Evidence:
+        """Count for the formulas of the configuration, for deadlock, and for assertions."""
+        config, counts = self.config, self.evidence.counts
+        for name in config.names("INVARIANT"):
+            is_constant = name in self.tree.definitions and self.reader.is_constant(name)
+            counts[name] = self._count_constant(name) if is_constant else Count(self.states)
+        for name in config.names("PROPERTY"):
+            counts[name] = self._count_property(name)
+        for name in config.names("POSTCONDITION") + config.names("_POSSIBLE"):
+            counts[name] = Count(1)
+        if self.search.checks_deadlock:
+            counts["no deadlock"] = Count(self.states)
+        behaviour = config.names("SPECIFICATION") + config.names("NEXT")
+        if self.steps and any(self.reader.uses(name, "Assert") for name in behaviour if name in self.tree.definitions):
+            counts["assertions"] = Count(self.steps)
+        return self.evidence
+
+    def _count_constant(self, name: str) -> Count:
+        """Count a formula without variables. One such as `N > 0` could have failed for the given constants."""
+        if name in self.tree.definitions and self.reader.reads_constant(name):
+            self.evidence.scopes[name] = "depends only on the constants"
+            return Count(1)
+        return Count(0, f"{name} depends on no variable", "state it with ASSUME, or name another formula")
+
+    def _count_property(self, name: str) -> Count:
+        parts = self.reader.split(name) if name in self.tree.definitions else []
+        roles = {part.role for part in parts} - {Role.CONSTANT}
+        if not roles:
+            return self._count_constant(name)
+        if Role.STATE_PREDICATE in roles and (lack := self._check_state_predicates(name, parts)):
+            return lack
+        if Role.CONDITIONAL in roles and (lack := self._check_conditions(name, parts)):
+            return lack
+        if roles & {Role.LIVENESS, Role.CONDITIONAL} and (lack := self._lack_of_behaviours):
+            return lack
+        if Role.INITIAL_PREDICATE in roles:
+            initial = self._quote(part for part in parts if part.role is Role.INITIAL_PREDICATE)
+            self.evidence.scopes.setdefault(name, f"with {initial} as initial predicate")
+        if roles - {Role.INITIAL_PREDICATE} == {Role.STEPS}:
+            changes = self.steps if self.states > 1 else 0  # [][A]_v allows every step that changes nothing
+            return Count(changes, f"{name} is about steps, but none changes the state", "check the next-state action")
+        return Count(self.states)
+
+    def _check_state_predicates(self, name: str, parts: list[Part]) -> Count | None:
+        """Check the state predicates of a property in all states. Return the count 0 unless they are true in all.
+
+        If they are, the property holds whether the first state or every state was meant.
+        """
+        predicates = [part for part in parts if part.role is Role.STATE_PREDICATE]
+        if len(parts) == 1:
+            subject, remedy = name, "give it with --invariant, or as INVARIANT"
+            verdict = self.tools.probe(self.search.with_only("INVARIANT", name))
+        else:
+            subject, remedy = f"{self._quote(predicates)} in {name}", "write [] before it"
+            probe = self.search.with_only("PROPERTY", name)
+            is_edited = rewrite_nodes(probe.workspace, [(part.node, "[]({})") for part in predicates])
+            verdict = self.tools.probe(probe) if is_edited else Verdict.INCOMPLETE
+        if verdict is Verdict.HOLDS:
+            predicate = "a state predicate" if len(parts) == 1 else f"its state predicate {self._quote(predicates)}"
+            self.evidence.scopes[name] = f"{predicate} also checked as an invariant"
+            return None
+        reason = f"{subject} is a state predicate, so as a property it says nothing beyond the initial state"
+        if verdict is Verdict.VIOLATED:
+            remedy = f"if you mean every state, it is violated: to see the run, {remedy}"
+        return Count(0, reason, remedy)
+
+    def _check_conditions(self, name: str, parts: list[Part]) -> Count | None:
+        """Return the count 0 if the initial states alone satisfy the conditional parts, as `P => <>Q` without P."""
+        conditional = [part for part in parts if part.role is Role.CONDITIONAL]
+        probe = self.search.with_only("PROPERTY", name)
+        is_edited = rewrite_nodes(probe.workspace, [cut for part in conditional for cut in part.cuts])
+        if is_edited and self.tools.probe(probe) is Verdict.HOLDS:
+            reason = (
+                f"the condition of {self._quote(conditional)} in {name} is evaluated only in the initial state, "
+                "where it makes the rest irrelevant"
+            )
+            return Count(0, reason, "to apply it in every state, write ~> or [](...)")
+        self.evidence.scopes.setdefault(name, "with its condition evaluated in the initial state")
+        return None
+
+    @cached_property
+    def _lack_of_behaviours(self) -> Count | None:
+        """The count 0 if no infinite behaviour is fair and within the constraints, so that all liveness holds."""
+        # No behaviour satisfies the probe. It mentions a variable, since TLC refuses constant temporal formulas.
+        verdict = self._probe_property(f"<>[](<<{self.tree.variables[0]}>> = <<>>)")
+        if verdict is not Verdict.HOLDS:
+            return None
+        if self.constraints:
+            reason = f"no fair behaviour stays within the constraint {self.constraints}, so any liveness property holds"
+            return Count(0, reason, "bound the actions of the specification instead")
+        reason = "no behaviour satisfies the fairness conditions of the specification, so any liveness property holds"
+        return Count(0, reason, "check that their actions are part of the next-state action")
+
+    def _is_any_step_allowed(self) -> bool:
+        """Return whether some step that changes the state satisfies all constraints."""
+        allowed = [f"{name}'" for name in self.config.names("CONSTRAINT")] + [*self.config.names("ACTION_CONSTRAINT")]
+        conjunction, variables = " /\\ ".join(allowed), ", ".join(self.tree.variables)
+        return self._probe_property(f"[][~({conjunction})]_<<{variables}>>") is Verdict.VIOLATED
+
+    def _probe_property(self, formula: str) -> Verdict:
+        probe = self.search.with_only("PROPERTY", PROBE)
+        probe.workspace.define(f"{PROBE} == {formula}", PROBE)
+        return self.tools.probe(probe)
+
+    def _quote(self, parts: Iterable[Part]) -> str:
+        """Return the text of the first of these parts, abridged."""
+        span = span_of(next(iter(parts)).node)
+        lines = self.search.workspace.read_source(span.module).expandtabs().split("\n")
+        text = " ".join(source_span(lines, span.line, span.column, span.last_line, span.last_column).split())
+        if len(text) > MAX_QUOTE:
+            return f"{text[:MAX_QUOTE]}..."
+        return text or self.search.workspace.locate(span.module, span.line)

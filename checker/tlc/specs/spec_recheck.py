@@ -1,0 +1,125 @@
+"""Checks a counterexample of TLC again, before it is reported.
+
+TLC can print a run that does not violate the temporal property: with SYMMETRY (tlaplus/tlaplus#644) or a VIEW, and
+in a simulation (tlaplus/tlaplus#204). Older versions also do not say which of several properties is violated, and print
+no run to a failed assertion.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from ..common.output import TlcOutput
+from ..common.process import TlcProcess
+from ..common.values import Function, Process, Symbol, Value, format_value
+from .spec_tools import Search, Tools
+from .workspace import Module
+
+ASSERT_REPLACEMENT = "PrecedeAssert"
+STATES_MODULE = "PrecedeStates"
+
+
+class Confirmation(NamedTuple):
+    """The property that an exhaustive search found violated, and the `process` that has its counterexample."""
+
+    name: str
+    process: TlcProcess
+
+
+def confirm_violation(tools: Tools, search: Search, output: TlcOutput) -> Confirmation | None:
+    """Check each property alone on the states of a counterexample, and return the first that is violated; or None.
+
+    A CONSTRAINT keeps TLC on these states, so the searches are small. It does not affect whether an action counts as
+    enabled for fairness, so a violation that is found is one of the whole specification.
+    """
+    if search.config.sections("ALIAS") and not tools.stopped:  # the printed states do not have the variables
+        search = search.copy()
+        search.config.replace("ALIAS")
+        states = tools.run_tlc(search).output.trace
+    else:
+        states = output.trace
+    for name in search.config.names("PROPERTY"):
+        if tools.stopped or not states:
+            break
+        process = _search_among_states(tools, search, name, states)
+        if process.finished and process.output.kind == output.kind:
+            return Confirmation(name, process)
+    return None
+
+
+def find_violated_property(tools: Tools, search: Search, kind: str) -> Confirmation | None:
+    """Check each property alone on all states, and return the first with a violation of this kind; or None."""
+    for name in search.config.names("PROPERTY"):
+        if tools.stopped:
+            break
+        process = tools.run_tlc(search.with_only("PROPERTY", name))
+        if process.finished and process.output.kind == kind:
+            return Confirmation(name, process)
+    return None
+
+
+def repeat_for_assertion(tools: Tools, search: Search, first: TlcOutput) -> TlcOutput | None:
+    """Run again with Assert replaced by an ordinary evaluation error, for which an old TLC prints the states."""
+    search = search.copy()
+    search.workspace.define(f"{ASSERT_REPLACEMENT}(condition_, message_) == CASE condition_ -> TRUE", "Assert")
+    search.config.assign("Assert", f"<- [TLC] {ASSERT_REPLACEMENT}")
+    second = tools.run_tlc(search).output
+    is_same = first.call_stack.strip() in second.call_stack
+    return second if second.has_totals and is_same else None
+
+
+def _search_among_states(tools: Tools, search: Search, name: str, states: Sequence[Mapping[str, Value]]) -> TlcProcess:
+    """Check one property on these states alone.
+
+    `=` is an error in TLC if a variable has values of different types, such as 0 and "none". Their texts can always be
+    compared, but come second, since equal values may be printed in different orders.
+    """
+    for comparison in ("left = right", "ToString(left) = ToString(right)"):
+        restricted = search.with_only("PROPERTY", name)
+        _restrict_to_states(restricted, states, comparison)
+        process = tools.run_tlc(restricted)
+        if process.finished or tools.stopped:
+            break
+    return process
+
+
+def _restrict_to_states(search: Search, states: Sequence[Mapping[str, Value]], comparison: str) -> None:
+    """Add a constraint that admits only these states, and let none of them be merged with another."""
+    workspace, config = search.workspace, search.config
+    variables = sorted(states[0])
+    model_values = set(config.names("CONSTANT"))
+    constants: dict[str, str] = {}
+    rows = dict.fromkeys(
+        format_value(name_model_values(tuple(state[name] for name in variables), model_values, constants))
+        for state in states
+    )
+    # The values are in a module of their own, since the user's may not extend Integers and TLC, which they need.
+    declaration = f"CONSTANTS {', '.join(constants.values())}" if constants else ""
+    lines = [f"---- MODULE {STATES_MODULE} ----", "EXTENDS Integers, TLC", declaration]
+    lines += [f"States == <<{', '.join(rows)}>>", f"Same(left, right) == {comparison}", "===="]
+    workspace.modules[STATES_MODULE] = Module(Path(f"{STATES_MODULE}.tla"), "\n".join(lines))
+    is_listed = f"PrecedeRun!Same(<<{', '.join(variables)}>>, PrecedeRun!States[precede_index])"
+    for definition in (
+        declaration,
+        f"PrecedeRun == INSTANCE {STATES_MODULE}",
+        f"PrecedeInRun == \\E precede_index \\in DOMAIN PrecedeRun!States : {is_listed}",
+    ):
+        workspace.define(definition, "the counterexample")
+    for model_value, constant in constants.items():
+        config.assign(constant, f"= {model_value}")
+    config.replace("CONSTRAINT", ["PrecedeInRun", *config.names("CONSTRAINT")])
+    config.replace("SYMMETRY")
+    config.replace("VIEW")
+
+
+def name_model_values(value: Value, model_values: set[str], constants: dict[str, str]) -> Value:
+    """Replace each model value, which TLA+ text cannot mention, by a constant. `constants` collects their names."""
+    if isinstance(value, Symbol | Process) and (text := format_value(value)) in model_values:
+        return Symbol(constants.setdefault(text, f"PrecedeValue{len(constants)}"))
+    if isinstance(value, tuple | frozenset):
+        return type(value)(name_model_values(member, model_values, constants) for member in value)
+    if isinstance(value, Function):
+        return Function(name_model_values(value.pairs, model_values, constants))
+    return value

@@ -1,0 +1,184 @@
+"""The result of TLC on a user's specification: the verdict, the counts and the counterexample."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.job_result import JobResult
+from precede.checker.core.trace.values import printable
+from precede.checker.render.report import STYLES, fit_lines
+from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
+from precede.checker.support.formats import TLC_SPEC
+from precede.checker.support.progress import counted, join_with_and
+from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from ..common.command import Simulation
+from ..common.coverage_table import format_action_counts
+from ..common.output import ActionCount
+from ..traces.tla_trace import Failure, TlaTrace
+from ..traces.trace_text import counterexample_lines
+
+MAX_PRINTED_LINES = 20
+
+
+@dataclass(frozen=True, repr=False, eq=False, kw_only=True)
+class SpecResult(JobResult):
+    """What TLC found in a specification. It is true if it `holds`; as a string it is the output of the command.
+
+    `generated_states` and `depth` are TLC's own numbers, which count the initial states. A count that TLC did not
+    report is None, and a stopped run has the last reported ones. `printed` holds the first lines from Print and PrintT.
+    """
+
+    spec: Path
+    config: Path | None
+    jar: Path
+    version: str
+    workers: int
+    invariants: tuple[str, ...]
+    properties: tuple[str, ...]
+    constraints: tuple[str, ...]
+    checks_deadlock: bool
+    has_behaviours: bool
+    """False for a module that has only assumptions."""
+    simulation: Simulation | None
+    failure: Failure | None
+    stopped: str | None
+    trace: TlaTrace | None
+    distinct_states: int | None
+    generated_states: int | None
+    initial_states: int | None
+    depth: int | None
+    queue: int | None
+    coverage: tuple[ActionCount, ...] | None
+    printed: tuple[str, ...]
+    printed_lines: int
+    warnings: tuple[str, ...]
+    seconds: float
+    error_code: int = ModelError.exit_code
+    evaluated: Mapping[str, int] = field(default_factory=dict)
+    """For each formula, the states or steps on which it could have failed; counted only after a complete search."""
+    scopes: Mapping[str, str] = field(default_factory=dict)
+    """A remark for each property with a state predicate, on where that was checked."""
+    view: str | None = None
+    symmetry: str | None = None
+    caveats: tuple[str, ...] = ()
+    """The clauses that qualify the verdict, such as an assumption about the VIEW."""
+
+    @property
+    def verdict(self) -> Verdict:
+        """`holds`, `violated`, `incomplete`, or `error` if TLC could not evaluate an expression."""
+        if self.failure is not None:
+            return Verdict.ERROR if self.failure.kind == "error" else Verdict.VIOLATED
+        return Verdict.INCOMPLETE if self.stopped else Verdict.HOLDS
+
+    @property
+    def holds(self) -> bool:
+        """Whether TLC explored all states and found no violation."""
+        return self.verdict is Verdict.HOLDS
+
+    def __bool__(self) -> bool:
+        return self.holds
+
+    @property
+    def transitions(self) -> int | None:
+        """The generated states without the initial ones."""
+        return None if self.generated_states is None else max(0, self.generated_states - (self.initial_states or 1))
+
+    @property
+    def exit_code(self) -> int:
+        """0 holds, 3 incomplete, 11 deadlock, 12 safety, 13 liveness, 75 or 76 an evaluation error."""
+        if self.failure is None:
+            return verdict_exit_code(self.verdict)
+        return {"deadlock": STUCK, "liveness": UNFAIR_CYCLE, "error": self.error_code}.get(self.failure.kind, VIOLATED)
+
+    def lines(self) -> list[Text]:
+        """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
+        summary = printable("; ".join([self._summary(), *self.caveats]))
+        verdict = Text.assemble((self.verdict, STYLES.get(self.verdict, "bold red")), f": {summary}")
+        lines = [verdict] if self.verdict is Verdict.ERROR else fit_lines([verdict])
+        lines += fit_lines([printable(self._describe_search())])
+        if self.trace is not None:
+            lines += counterexample_lines(self.trace)
+        if self.coverage is not None:
+            lines += [Text(), *format_action_counts(self.coverage, self.spec.name, self.holds)]
+        if self.printed:
+            shown = self.printed[:MAX_PRINTED_LINES]
+            lines += [Text(), Text("printed by the specification"), *fit_lines(f"  {printable(s)}" for s in shown)]
+            if self.printed_lines > len(shown):
+                lines.append(Text(f"  and {self.printed_lines - len(shown):,} more lines; --json has more of them"))
+        notes = fit_lines(f"note: {printable(warning)}" for warning in self.warnings)
+        return [*lines, Text(), *notes] if notes else lines
+
+    def _summary(self) -> str:
+        if self.failure is not None:
+            kind, name, location = self.failure
+            if kind == "error":
+                return f"{location}: {name}"
+            details = [] if self.trace else [location, name if kind == "assertion" else ""]
+            return ", ".join(filter(None, [self.failure.title, *details]))
+        if self.stopped:
+            return self.stopped if self._is_explored else f"{self.stopped}; no violation was found so far"
+        if not self.has_behaviours:
+            return "the assumptions; the configuration names no behaviour to explore"
+        checked = [f"{name} ({self.scopes[name]})" if name in self.scopes else name for name in self.evaluated]
+        within = f", within the constraint {join_with_and(self.constraints)}" if self.constraints else ""
+        return join_with_and(checked) + within
+
+    @property
+    def _is_explored(self) -> bool:
+        """Whether the search reached its end."""
+        return self.queue == 0 and self.simulation is None
+
+    def _describe_search(self) -> str:
+        figures = []
+        if self.simulation is not None:
+            walks, depth, seed = self.simulation
+            figures.append(f"up to {counted(walks, 'random walk')} of at most {depth:,} states, seed {seed}")
+        elif self.distinct_states is not None and self.has_behaviours:
+            states = counted(self.distinct_states, "distinct state")
+            figures.append(f"at least {states}" if self.stopped and not self._is_explored else states)
+        if self.generated_states is not None and self.has_behaviours:
+            figures.append(f"{self.generated_states:,} generated")
+        if self.depth and self.has_behaviours:
+            figures.append(f"depth {self.depth:,}")
+        files = f"{self.spec.name} with {self.config.name}" if self.config else self.spec.name
+        return f"{files}: {', '.join([*figures, f'{self.seconds:.1f} s'])}"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        return TLC_SPEC.document(
+            spec=str(self.spec),
+            config=self.config and str(self.config),
+            jar=str(self.jar),
+            tlc=self.version,
+            workers=self.workers,
+            invariants=list(self.invariants),
+            properties=list(self.properties),
+            constraints=list(self.constraints),
+            view=self.view,
+            symmetry=self.symmetry,
+            caveats=list(self.caveats),
+            checks_deadlock=self.checks_deadlock,
+            simulation=self.simulation and self.simulation._asdict(),
+            verdict=self.verdict,
+            exit_code=self.exit_code,
+            complete=self.holds,
+            stopped=self.stopped,
+            evaluated=dict(self.evaluated),
+            violation=self.failure and self.failure._asdict(),
+            trace_length=self.trace and len(self.trace.actions),
+            loop=self.trace and self.trace.loop,
+            distinct_states=self.distinct_states,
+            generated_states=self.generated_states,
+            transitions=self.transitions,
+            depth=self.depth,
+            queue=self.queue,
+            coverage=None if self.coverage is None else [count._asdict() for count in self.coverage],
+            printed=list(self.printed),
+            warnings=list(self.warnings),
+            seconds=round(self.seconds, 3),
+        )

@@ -1,0 +1,402 @@
+"""Runs TLC on any specification, and turns its output into a result whose verdict can be trusted.
+
+A violation is confirmed by `spec_recheck`, and "no error" needs the evidence of `spec_evidence`. It also must not rest
+on `nondeterminism`, on unsafe `reductions`, or on the `known_defects` of TLC.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+import tempfile
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+
+from precede.checker.support.errors import (
+    ConfigurationError,
+    ModelError,
+    PropertyError,
+    SpecificationError,
+    UsageError,
+)
+from precede.checker.support.java import HOW_TO_UPDATE
+from precede.checker.support.progress import Progress, ProgressLine, format_bytes, join_with_and
+from ..common.config_file import ConfigFile
+from ..common.output import ASSUMPTION_FALSE, TlcOutput, sum_action_counts
+from ..common.process import PARSE_ERROR, OnProgress, TlcProcess, diagnose_incomplete, raise_crash_error
+from ..traces.messages import require_usable_hints
+from ..traces.tla_trace import NO_HINTS, SPAN, Failure, TlaTrace, locate_error, trace_from_output
+from . import pluscal, spec_errors
+from .checked_formulas import REDUCTIONS, CheckedFormulas
+from .known_defects import find_defects, repair_defects
+from .missing_constants import explain_missing_constants, list_missing_constants
+from .nondeterminism import explain_nondeterminism
+from .reductions import Doubt, find_doubts
+from .spec_evidence import Evidence, collect_evidence
+from .spec_recheck import confirm_violation, find_violated_property, repeat_for_assertion
+from .spec_result import SpecResult
+from .spec_setup import SpecRun, SpecSetup
+from .spec_tools import Search, Tools
+from .step_probes import probe_steps
+from .syntax_tree import parse_module
+from .workspace import Workspace
+
+PROPERTY_ERROR_CODES = frozenset([2111, 2113, 2146])
+NO_INITIAL_STATE_CODES = frozenset([2118, 2256])
+LIVENESS_WITH_SYMMETRY = 2279
+IRRELEVANT_WARNINGS = (2401, 2776)
+FIRST_LOG_SECONDS = 15
+MAX_LOG_INTERVAL = 60
+MIN_RECHECK_SECONDS = 20
+RECHECK_FACTOR = 5
+"""A second search, such as one without the VIEW, may take this many times as long as the first."""
+
+
+def run_specification(run: SpecRun, on_progress: OnProgress | None = None) -> SpecResult:
+    """Let TLC check a specification in a temporary folder.
+
+    Raises SpecificationError (syntax, a missing module), ConfigurationError (also for a false assumption about the
+    constants), UsageError, or EnvironmentProblem (a missing file, no Java, a TLC that is too old or crashed).
+    """
+    with tempfile.TemporaryDirectory(prefix="precede-tlc-") as folder:
+        return _Session(run, Workspace(run.spec, run.libraries, Path(folder)), on_progress).check()
+
+
+def show_progress(line: ProgressLine) -> OnProgress:
+    """Return a callback that shows TLC's last figures on a terminal, and elsewhere logs them at growing intervals."""
+    next_log = FIRST_LOG_SECONDS
+
+    def show(progress: Progress) -> None:
+        nonlocal next_log
+        figures = [f"{progress.seconds:.0f} s", format_bytes(progress.memory_bytes)]
+        if progress.transitions:
+            figures.append(f"{progress.transitions:,} transitions")
+        if progress.states:
+            figures += [f"{progress.states:,} states", f"{progress.frontier:,} queued", f"depth {progress.depth + 1}"]
+        line.update(text := f"TLC: {', '.join(figures)}")
+        if progress.seconds >= next_log and not sys.stderr.isatty():
+            next_log += min(next_log, MAX_LOG_INTERVAL)
+            line.log(text)
+
+    return show
+
+
+class _Session:
+    """One check, from the preparation of the files to the result."""
+
+    def __init__(self, run: SpecRun, workspace: Workspace, on_progress: OnProgress | None) -> None:
+        self.run, self.workspace = run, workspace
+        self.tools = Tools(run, on_progress)
+        self.warnings = [
+            f"{name} has no translation of its PlusCal algorithm; a copy was translated"
+            for name in pluscal.translate_missing(self.tools, workspace)
+        ]
+        self.divergences = pluscal.find_divergences(self.tools, workspace)
+        self.setup = SpecSetup(run, workspace)
+        self.config = self.setup.config
+        self.search = Search(
+            workspace, self.config, self.setup.checks_deadlock, may_simulate=True, may_count_coverage=True
+        )
+        self.evidence = Evidence()
+        self.reductions = {keyword: name for keyword in REDUCTIONS for name in self.config.names(keyword)}
+        self.caveats: list[str] = []
+        self.defect_warning: str | None = None
+        self.warnings += self.setup.warnings
+        if self.tools.count_workers(self.config) < run.workers:
+            self.warnings.append("one worker was used, since this TLC can miss violations of liveness with more")
+        if workspace.missing_proof_libraries:
+            names = ", ".join(workspace.missing_proof_libraries)
+            self.warnings.append(f"theorems and proofs were skipped, so TLC did without {names} of the proof system")
+
+    def check(self) -> SpecResult:
+        """Run TLC, and return its result."""
+        process = self.tools.run_tlc(self.search)
+        failure = self._find_failure(process)
+        if repaired := self._repeat_without_defects(process):
+            process, failure = repaired, self._find_failure(repaired)
+        if failure and self._may_be_due_to_symmetry(failure, process.output):
+            process = self._repeat_without_symmetry()
+            failure = self._find_failure(process)
+        if failure and failure.kind == "liveness" and self.config.names("VIEW") and not self.run.simulation:
+            process = self._repeat_without_view() or process
+            failure = self._find_failure(process)
+        if failure is None:
+            return self._conclude_without_failure(process)
+        return self._conclude_with_failure(process, failure)
+
+    @cached_property
+    def formulas(self) -> CheckedFormulas | None:
+        """What TLC checks; None if its parser does not export the syntax tree."""
+        tree = parse_module(self.tools, self.workspace, self.workspace.root)
+        return None if tree is None else CheckedFormulas(tree, self.config, self.workspace.locate)
+
+    @property
+    def _patience(self) -> float:
+        """The seconds after which a second search is given up."""
+        return max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * self.tools.seconds)
+
+    def _repeat_without_defects(self, first: TlcProcess) -> TlcProcess | None:
+        """If the specification may meet a defect of this TLC, return a search of a rewritten copy; else None."""
+        may_meet_one = self.workspace.mentions(r"(?<!\|)->|→|\bEXCEPT\b")  # saves a run of the parser
+        if not may_meet_one or not (first.finished or first.output.kind or first.output.errors) or self.tools.stopped:
+            return None
+        occurrences = find_defects(self.tools, self.workspace, self.formulas) if self.formulas else []
+        if not occurrences:
+            return None
+        warning = "; ".join(occurrence.describe() for occurrence in occurrences)
+        search = replace(self.search, workspace=self.workspace.copy())
+        if repair_defects(search.workspace, occurrences):
+            process = self.tools.run_tlc(search, patience=self._patience)
+            if process.finished or process.output.kind or ASSUMPTION_FALSE in process.output.codes:
+                self.workspace.modules = search.workspace.modules
+                del self.formulas
+                self.caveats.append(f"in a copy that was rewritten because {warning}")
+                return process
+        self.defect_warning = warning
+        return None
+
+    def _conclude_without_failure(self, process: TlcProcess) -> SpecResult:
+        """Return "holds" with its caveats, "incomplete", or a failure that a VIEW or SYMMETRY has hidden."""
+        if (stopped := self._find_stop_reason(process)) or self.formulas is None:
+            return self._build_result(process, stopped=stopped)
+        doubts = find_doubts(self.formulas, process.output.distinct or 0) if self.config.has_behaviours else []
+        second = self._repeat_without(doubts) if doubts else None
+        if second and (failure := self._find_failure(second)):
+            for keyword, _ in doubts:
+                self.config.replace(keyword)
+            hiding = join_with_and([f"{keyword} {self.reductions[keyword]}" for keyword, _ in doubts])
+            self.caveats.append(f"in a second search without {hiding}, with which TLC finds no error")
+            self.warnings += self._describe_flaws(doubts)
+            return self._conclude_with_failure(second, failure)
+        confirmed = [doubt.keyword for doubt in doubts] if second and second.finished else []
+        for keyword, name in self.reductions.items():
+            self.caveats.append(
+                f"with {keyword} {name} and also without it"
+                if keyword in confirmed
+                else f"assuming that {keyword} {name} merges only equivalent states"
+            )
+        if overridden := self.formulas.list_overridden_definitions():
+            self.caveats.append(f"with {join_with_and(overridden)} overridden by the configuration")
+        flaws = [] if confirmed else self._describe_flaws(doubts)
+        unsafe = f"{flaws[0]}, and a search without it did not finish" if flaws else None
+        return self._build_result(process, stopped=self.tools.stopped or unsafe)
+
+    def _repeat_without(self, doubts: list[Doubt]) -> TlcProcess:
+        search = replace(self.search, workspace=self.workspace.copy(), config=ConfigFile(self.config.text))
+        for keyword, _ in doubts:
+            search.config.replace(keyword)
+        return self.tools.run_tlc(search, patience=self._patience)
+
+    def _describe_flaws(self, doubts: list[Doubt]) -> list[str]:
+        return [f"{keyword} {self.reductions[keyword]} {flaw}" for keyword, flaw in doubts if flaw]
+
+    def _conclude_with_failure(self, process: TlcProcess, failure: Failure) -> SpecResult:
+        """Return the result for a failure, after the checks that its kind needs."""
+        if self.defect_warning:
+            self.caveats.append(f"but {self.defect_warning}")
+        if not self._needs_confirmation(failure):
+            return self._build_result(process, failure, self._build_trace(process, failure))
+        confirmed = confirm_violation(self.tools, self.search, process.output)
+        if confirmed is None and self.run.simulation and failure.kind == "liveness":
+            doubt = "TLC's simulation reported a violation of liveness, but a check of its run did not confirm it"
+            return self._build_result(process, stopped=self.tools.stopped or f"{doubt}; search without --simulate")
+        if confirmed is None and not self.run.simulation:
+            confirmed = find_violated_property(self.tools, self.search, failure.kind)
+        if confirmed is None:
+            return self._build_result(process, failure, self._build_trace(process, failure))
+        failure = failure._replace(name=confirmed.name)
+        return self._build_result(process, failure, self._build_trace(confirmed.process, failure))
+
+    def _may_be_due_to_symmetry(self, failure: Failure, output: TlcOutput) -> bool:
+        """A cycle among merged states need not be a run, and TLC itself may fail when it tries to print it."""
+        if not self.config.names("SYMMETRY") or self.run.simulation:
+            return False
+        is_internal_error = failure.kind == "error" and not output.call_stack
+        return failure.kind == "liveness" or (is_internal_error and LIVENESS_WITH_SYMMETRY in output.warnings)
+
+    def _repeat_without_symmetry(self) -> TlcProcess:
+        self.warnings.append(
+            "with SYMMETRY, TLC's check of liveness failed, which it can do wrongly; "
+            "this is the result of a second search without SYMMETRY"
+        )
+        self.config.replace("SYMMETRY")
+        del self.reductions["SYMMETRY"]
+        return self.tools.run_tlc(replace(self.search, workspace=self.workspace.copy()))
+
+    def _repeat_without_view(self) -> TlcProcess | None:
+        """Return the search without the VIEW, whose merged states may form a cycle that is no run; None if it fails.
+
+        A view often hides a counter that grows without bound, so this search may never end, and is given up in time.
+        """
+        process = self._repeat_without([Doubt("VIEW")])
+        if not process.finished:
+            self.warnings.append(
+                "the loop may close only in the VIEW, and a search without the VIEW did not finish; "
+                "check that what it hides cannot end the loop"
+            )
+            return None
+        self.warnings.append(
+            "with a VIEW, TLC's check of liveness failed, which it can do wrongly; "
+            "this is the result of a second search without the VIEW"
+        )
+        self.config.replace("VIEW")
+        del self.reductions["VIEW"]
+        return process
+
+    def _needs_confirmation(self, failure: Failure) -> bool:
+        """Return whether a violated property has no name yet, or its counterexample may be wrong."""
+        if failure.kind == "liveness" and self.run.simulation:
+            return True
+        return failure.kind in ("liveness", "step") and not failure.name
+
+    def _build_result(
+        self,
+        process: TlcProcess,
+        failure: Failure | None = None,
+        trace: TlaTrace | None = None,
+        stopped: str | None = None,
+    ) -> SpecResult:
+        run, config, output, as_typed = self.run, self.config, process.output, self.setup.restore_expressions
+        failure = failure and failure._replace(name=as_typed(failure.name))
+        if trace and trace.failure:
+            trace = replace(trace, failure=trace.failure._replace(name=as_typed(trace.failure.name)))
+        counts = sum_action_counts(output.coverage, counts_states=not run.simulation, counts_steps=True)
+        return SpecResult(
+            spec=run.spec,
+            config=self.setup.config_file,
+            jar=run.jar.path,
+            version=run.jar.version,
+            workers=self.tools.count_workers(config),
+            invariants=tuple(map(as_typed, config.names("INVARIANT"))),
+            properties=tuple(map(as_typed, config.names("PROPERTY"))),
+            constraints=config.constraints,
+            view=next(iter(self.setup.original.names("VIEW")), None),
+            symmetry=next(iter(self.setup.original.names("SYMMETRY")), None),
+            caveats=tuple(self.caveats),
+            checks_deadlock=self.search.checks_deadlock,
+            has_behaviours=config.has_behaviours,
+            simulation=run.simulation,
+            failure=trace.failure if trace else failure,
+            stopped=stopped and as_typed(stopped),
+            trace=trace,
+            distinct_states=output.distinct,
+            generated_states=output.generated,
+            initial_states=output.initial_states,
+            depth=output.depth,
+            queue=output.queue,
+            coverage=counts if run.coverage else None,
+            printed=tuple(output.printed),
+            printed_lines=output.printed_lines,
+            warnings=tuple(map(as_typed, (*self.warnings, *self._list_final_warnings(output, failure)))),
+            seconds=self.tools.seconds,
+            evaluated={as_typed(name): count.evaluated for name, count in self.evidence.counts.items()},
+            scopes={as_typed(name): scope for name, scope in self.evidence.scopes.items()},
+            error_code=(PropertyError if output.codes & PROPERTY_ERROR_CODES else ModelError).exit_code,
+        )
+
+    def _list_final_warnings(self, output: TlcOutput, failure: Failure | None) -> list[str]:
+        jar, ignored = self.run.jar, (*IRRELEVANT_WARNINGS, *NO_INITIAL_STATE_CODES)
+        warnings = [
+            spec_errors.clean_error(text, self.workspace)
+            for code, text in output.warnings.items()
+            if code not in ignored
+        ]
+        warnings += [divergence.warning for divergence in self.divergences]
+        if failure is not None and failure.kind == "deadlock":
+            warnings.append("if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE")
+        if jar.is_old:
+            warnings.append(f"this TLC is from {jar.built} and has known wrong answers; {HOW_TO_UPDATE}")
+        return warnings
+
+    def _find_failure(self, process: TlcProcess) -> Failure | None:
+        """Return the violation or evaluation error, or None. Raise the errors that precede the search."""
+        output, workspace = process.output, self.workspace
+        if process.exit_status.code == PARSE_ERROR:
+            raise SpecificationError(spec_errors.explain_parse_error(output.free_text, workspace, self.run.jar))
+        if output.kind is not None:
+            name = output.violated or ""
+            if output.kind in ("liveness", "step") and (not name or SPAN.search(name)):
+                properties = self.config.names("PROPERTY")
+                name = properties[0] if len(properties) == 1 else ""
+            return Failure(output.kind, name, self._locate_assertion(output) if output.kind == "assertion" else "")
+        if process.stopped or output.out_of_memory or not output.errors or output.codes & NO_INITIAL_STATE_CODES:
+            return None
+        if output.version is None:
+            raise_crash_error(process)
+        if output.codes & spec_errors.CONFIGURATION_CODES:
+            file, original = self.setup.config_file, self.setup.original
+            if "is not assigned a value" in output.errors[0] and list_missing_constants(self.config, workspace):
+                raise ConfigurationError(explain_missing_constants(file, self.config, workspace))
+            message = spec_errors.explain_configuration_error(output, file, original, workspace)
+            raise ConfigurationError(self.setup.restore_expressions(message))
+        message, place = spec_errors.explain_evaluation_error(output, workspace, self.run.jar)
+        if ASSUMPTION_FALSE not in output.codes:
+            return Failure("error", message, place)
+        if self.config.has_behaviours:
+            raise ConfigurationError(f"{place}: this assumption is false for the given constants")
+        return Failure("assumption", "", place)
+
+    def _locate_assertion(self, output: TlcOutput) -> str:
+        """Return the place of the failed assertion; for PlusCal that of the algorithm, which the message gives."""
+        workspace = self.workspace
+        place = locate_error(output, workspace.locate, workspace.modules.__contains__)
+        line = re.search(r"Failure of assertion at line (\d+)", output.violated or "")
+        return f"{re.sub(r':[0-9]+[^:]*$', '', place)}:{line[1]}" if line and place else place
+
+    def _find_stop_reason(self, process: TlcProcess) -> str | None:
+        """Return why a run without a failure proves nothing; None if it shows that all formulas hold."""
+        output, simulation = process.output, self.run.simulation
+        if process.finished and simulation and not output.codes & NO_INITIAL_STATE_CODES:
+            return f"all {simulation.walks:,} random walks are taken: evidence, not proof"
+        if process.finished or output.codes & NO_INITIAL_STATE_CODES:
+            return self._find_lack_of_evidence(output)
+        if not process.stopped and process.exit_status.code == 0 and output.queue:
+            return "the specification stopped TLC before all states were explored"
+        return diagnose_incomplete(process)
+
+    def _find_lack_of_evidence(self, output: TlcOutput) -> str | None:
+        """Return why a complete search without an error does not show that all formulas hold; or None."""
+        if LIVENESS_WITH_SYMMETRY in output.warnings and output.distinct:
+            return "with SYMMETRY, TLC can miss violations of liveness"
+        # Fairness has no effect on invariants and deadlock.
+        if any(not divergence.is_only_fairness or self.config.names("PROPERTY") for divergence in self.divergences):
+            return "TLC checked a translation that differs from the PlusCal algorithm"
+        if self.formulas is None:
+            return "TLC found no error, but its parser did not export the formulas, so it is unknown what was checked"
+        if nondeterminism := explain_nondeterminism(self.formulas):
+            return nondeterminism
+        if self.defect_warning:
+            return f"{self.defect_warning}, and a search that avoids this failed; {HOW_TO_UPDATE}"
+        self.evidence = collect_evidence(self.tools, self.search, output, self.formulas.tree)
+        return self.tools.stopped or self.evidence.explain_lack()
+
+    def _build_trace(self, process: TlcProcess, failure: Failure) -> TlaTrace | None:
+        output = process.output
+        if failure.kind == "assertion" and not output.trace and output.initial_states and not process.stopped:
+            output = repeat_for_assertion(self.tools, self.search, output) or output
+        is_cut_off = output.unreadable or (process.stopped and not output.has_totals)
+        if is_cut_off:
+            self.warnings.append(f"the counterexample is missing: {output.unreadable or process.stopped}"[:300])
+        if is_cut_off or not output.trace:
+            return None
+        is_exhaustive = not self.run.simulation and self.tools.count_workers(self.config) == 1
+        is_old_invariant = self.run.jar.is_old and failure.kind == "invariant"
+        if is_exhaustive and is_old_invariant and len(output.trace) < (output.depth or 0):
+            self.warnings.append(
+                f"TLC printed only {len(output.trace)} of the {output.depth} states of its counterexample, so the "
+                "invariant fails later than shown; an old TLC does that if a variable changes its type"
+            )
+        trace = trace_from_output(output, self.workspace.root, failure, self._locate_briefly)
+        hinted = probe_steps(self.tools, self.search, replace(trace, hints=self.run.hints), self._locate_briefly)
+        try:
+            require_usable_hints(hinted)
+        except UsageError as error:  # the result of a long run must not get lost
+            self.warnings.append(str(error))
+            return replace(hinted, hints=NO_HINTS)
+        return hinted
+
+    def _locate_briefly(self, module: str, line: int) -> str:
+        place = self.workspace.locate(module, line)
+        return "" if "(in the translation" in place else os.path.basename(place)

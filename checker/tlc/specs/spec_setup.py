@@ -1,0 +1,197 @@
+"""Builds the configuration for a user's specification from its .cfg file, the options, and what the TLC supports."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, UsageError
+from precede.checker.support.files import read_text
+from precede.checker.support.java import HOW_TO_UPDATE, Jar
+from ..common.command import Simulation
+from ..common.config_file import KEYWORDS, ConfigFile
+from ..common.values import NAME
+from ..traces.messages import NO_MESSAGES
+from ..traces.tla_trace import NO_HINTS, MessageHints
+from .workspace import MAX_MODULE_BYTES, Workspace
+
+NEWER_KEYWORDS = ("POSTCONDITION", "_PERIODIC", "_RL_REWARD", "_POSSIBLE")
+CONFIG_VALUE = re.compile(r'(?:[\w\s{},]|"(?:[^"\\\n]|\\.)*")+', re.ASCII)
+"""The values that a configuration can hold: numbers from 0, strings, model values, and sets of them."""
+EMBEDDED_CONFIG = re.compile(r"^-{4,}\s*CONFIG\s+\w+\s*-{4,}(.*?)^={4}", re.MULTILINE | re.DOTALL)
+
+
+@dataclass(frozen=True, kw_only=True)
+class SpecRun:
+    """A specification with TLC's settings. `constants` are NAME=VALUE or NAME<-DEFINITION; the others are as in
+    `SpecOptions`."""
+
+    spec: Path
+    jar: Jar
+    config: Path | None = None
+    constants: Sequence[str] = ()
+    invariants: Sequence[str] = ()
+    properties: Sequence[str] = ()
+    deadlock: bool | None = None
+    libraries: Sequence[Path] = ()
+    workers: int = 1
+    coverage: bool = False
+    simulation: Simulation | None = None
+    time_limit: float | None = None
+    memory_limit: int | None = None
+    hints: MessageHints = NO_HINTS
+
+
+class SpecSetup:
+    """The configuration that TLC gets. Options that are expressions become definitions in the `workspace`.
+
+    `original` is the text of `config_file`, and `config` has the changes. Raises ConfigurationError, UsageError, or
+    EnvironmentProblem for a keyword that the TLC does not know.
+    """
+
+    def __init__(self, run: SpecRun, workspace: Workspace) -> None:
+        self.run, self.workspace = run, workspace
+        self.warnings: list[str] = []
+        self._expressions: dict[str, str] = {}
+        self.config_file, text = self._read_config()
+        self.original, self.config = ConfigFile(text), ConfigFile(text)
+        self._check_config()
+        self._apply_overrides()
+        self._check_message_variables()
+        self.checks_deadlock = self._take_deadlock_setting()
+        self._adapt_to_jar()
+
+    def restore_expressions(self, text: str) -> str:
+        """Replace the names that the expressions of --invariant and --property got by those expressions."""
+        if not any(name in text for name in self._expressions):
+            return text  # it may be a `Stopped`, which is more than its text
+        return re.sub(r"\w+", lambda word: self._expressions.get(word[0], word[0]), text)
+
+    def _read_config(self) -> tuple[Path | None, str]:
+        """Return the configuration file and its text. Without a file, assume the customary names."""
+        run, workspace = self.run, self.workspace
+        file = run.config or run.spec.with_suffix(".cfg")
+        if run.config and not os.path.exists(file):
+            others = (run.spec.parent / file, Path(f"{file}.cfg"), run.spec.parent / f"{file}.cfg")
+            file = next(filter(os.path.isfile, others), file)
+        if file.suffix != ".tla" and (run.config or file.exists()):
+            return file, read_text(file, "configuration", MAX_MODULE_BYTES)
+        source = workspace.modules[workspace.root].text
+        if embedded := EMBEDDED_CONFIG.search(source):
+            return run.spec, "\n" * source.count("\n", 0, embedded.start(1)) + embedded[1]
+        if run.config:
+            raise UsageError(f"--config {run.config}: name a configuration, not a module")
+        if workspace.locate_definition("Spec"):
+            text = "SPECIFICATION Spec"
+        elif workspace.locate_definition("Init") and workspace.locate_definition("Next"):
+            text = "INIT Init NEXT Next"
+        elif workspace.mentions(r"\bVARIABLES?\b"):
+            raise ConfigurationError(f"{file} is missing, and {run.spec} defines no Spec: name a file with --config")
+        else:
+            return None, ""
+        self.warnings.append(f"there is no {file.name}, so {text} was assumed; --config names a configuration")
+        return None, text
+
+    def _check_config(self) -> None:
+        """Refuse a configuration of which TLC would read only the beginning, and warn of settings without effect."""
+        if unreadable := self.config.find_unreadable():
+            line, cause = unreadable
+            raise ConfigurationError(f"{self.config_file}:{line}: {cause}; TLC would ignore everything after it")
+        words = self.config.names("CONSTANT")
+        for name, operator, value in zip(words, words[1:], words[2:], strict=False):
+            is_setting = operator == "=" and NAME.fullmatch(name) and name != value
+            if is_setting and not self.workspace.mentions(rf"\b{name}\b"):
+                self.warnings.append(f"the configuration sets {name}, which the specification does not mention")
+
+    def _set_constant(self, setting: str, helper: str) -> None:
+        """Apply one --constant. `helper` is a free name for a definition."""
+        workspace, option = self.workspace, f"--constant {setting}"
+        parts = re.fullmatch(r"\s*(\w+)\s*(=|<-)\s*(\S.*?)\s*", setting, re.DOTALL)
+        if parts is None:
+            raise UsageError(f"{option}: write NAME=VALUE, such as N=3 or 'Nodes={{a, b}}'")
+        name, operator, value = parts.groups()
+        constants, extended = workspace.list_constants(), workspace.list_extended()
+        if name not in constants and not workspace.locate_definition(name, extended):
+            raise UsageError(
+                f"{option}: there is no constant {name}; {workspace.root} has {', '.join(constants) or 'none'}"
+            )
+        # In a configuration every word is a model value, even the name of a definition.
+        words = set(re.findall(r'"(?:[^"\\]|\\.)*"|(\w*[A-Za-z]\w*)', value)) - {"", "TRUE", "FALSE"}
+        known = {word for word in words - {name} if word in constants or workspace.locate_definition(word, extended)}
+        names_only_constants = bool(known) and known == words and words <= set(constants)
+        is_expression = value in known or names_only_constants or not _is_config_value(value)
+        if operator == "=" and is_expression:
+            workspace.define(f"{helper} == {value}", option)
+            operator, value = "<-", helper
+        elif operator == "=":
+            self.warnings += [f"{option}: {word} is taken as a model value" for word in sorted(known - set(constants))]
+            if name not in constants:  # TLC would silently skip a name that is defined only in a LET
+                workspace.define(f"{helper} == {name}", option)
+        self.config.assign(name, f"{operator} {value}")
+
+    def _apply_overrides(self) -> None:
+        config, workspace = self.config, self.workspace
+        if workspace.mentions(r"\bCONSTANTS?\s+defaultInitValue\b") and not config.find_line("defaultInitValue"):
+            config.assign("defaultInitValue", "= defaultInitValue")
+        for number, setting in enumerate(self.run.constants):
+            self._set_constant(setting, f"PrecedeConstant{number}")
+        for keyword, formulas in (("INVARIANT", self.run.invariants), ("PROPERTY", self.run.properties)):
+            if formulas:
+                config.replace(keyword, [self._name_formula(keyword, text, n) for n, text in enumerate(formulas, 1)])
+
+    def _check_message_variables(self) -> None:
+        variables = self.run.hints.variable
+        if not variables or variables == NO_MESSAGES:
+            return
+        for name in variables.split(","):
+            if not self.workspace.mentions(rf"\b{re.escape(name.strip().partition('.')[0])}\b"):
+                raise UsageError(f"--messages {variables}: {self.workspace.root} has no variable {name}")
+
+    def _name_formula(self, keyword: str, formula: str, number: int) -> str:
+        """Return the name of a formula that an option gives, defining one if the option is an expression."""
+        option = f"--{keyword.lower()} {formula}"
+        if not NAME.fullmatch(formula) or formula in ("TRUE", "FALSE"):
+            name = f"{keyword.title()}Option{number}"
+            self.workspace.define(f"{name} == {formula}", option)
+            self._expressions[name] = " ".join(formula.split())
+            return name
+        if not self.workspace.locate_definition(formula) and not self.workspace.jars:
+            raise UsageError(f"{option}: {self.workspace.root} has no definition of that name")
+        return formula
+
+    def _take_deadlock_setting(self) -> bool:
+        """Remove CHECK_DEADLOCK, for which every TLC has a flag, and return whether to check for deadlock."""
+        checks = True
+        for section in self.config.sections("CHECK_DEADLOCK"):
+            words = [token[0] for token in section.tokens]
+            if words not in (["TRUE"], ["FALSE"]):
+                line = self.config.line_of(section.start)
+                raise ConfigurationError(f"{self.config_file}:{line}: CHECK_DEADLOCK takes just TRUE or FALSE")
+            checks = words == ["TRUE"]
+        self.config.replace("CHECK_DEADLOCK")
+        return checks if self.run.deadlock is None else self.run.deadlock
+
+    def _adapt_to_jar(self) -> None:
+        jar, config = self.run.jar, self.config
+        for keyword in NEWER_KEYWORDS:
+            if (sections := config.sections(keyword)) and not jar.knows_keyword(keyword):
+                place = f"{self.config_file}:{config.line_of(sections[0].start)}"
+                raise EnvironmentProblem(f"{place}: {keyword} needs a newer TLC than {jar.version}; {HOW_TO_UPDATE}")
+        if config.sections("ALIAS") and not jar.knows_keyword("ALIAS"):
+            config.replace("ALIAS")
+            self.warnings.append("ALIAS needs a newer TLC, so a counterexample shows the variables themselves")
+
+
+def _is_config_value(text: str) -> bool:
+    """Return whether a configuration file can hold this value as it is."""
+    if not CONFIG_VALUE.fullmatch(text):
+        return False
+    # Write v for each simple value, and then for each set of values, from the inside out. One v must remain.
+    shape = re.sub(r'"(?:[^"\\]|\\.)*"|\w+', lambda word: "?" if word[0] in KEYWORDS else "v", text)
+    shape, count = "".join(shape.split()), 1
+    while count:
+        shape, count = re.subn(r"\{(?:v(?:,v)*)?\}", "v", shape)
+    return shape == "v"

@@ -1,0 +1,133 @@
+"""Runs the programs of tla2tools.jar on a workspace: TLC, the PlusCal translator and the parser."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.java import find_java, supports_parallel_liveness
+from precede.checker.support.stop_reason import time_is_up
+from precede.checker.support.subprocesses import CompletedProcess, TimeoutExpired, run_process
+from precede.checker.support.verdicts import Verdict
+from ..common.command import COVERAGE_OPTIONS, build_tlc_command, simulation_options
+from ..common.config_file import ConfigFile
+from ..common.process import OnProgress, TlcProcess
+from .spec_setup import SpecRun
+from .workspace import Workspace
+
+JAVA_OPTIONS = ("-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-Dtlc2.TLC.progressInterval=2", "-Xss16m")
+QUICK_COMPILER_OPTION = "-XX:TieredStopAtLevel=1"
+QUICK_START_OPTIONS = (QUICK_COMPILER_OPTION, "-XX:+UseSerialGC")
+"""For programs that end within seconds, in which Java's optimising compiler only costs time."""
+COMMUNITY_JARS = ("CommunityModules-deps.jar", "CommunityModules.jar")
+TOOL_SECONDS = 120
+MAX_PROBE_LINES = 500_000
+MIN_SEARCH_SECONDS = 0.1
+
+
+@dataclass
+class Search:
+    """What one run of TLC gets. A simulation and coverage are made only if the user asked for them too.
+
+    `is_probe` marks a short run with one worker, whose answers are the values that it prints.
+    """
+
+    workspace: Workspace
+    config: ConfigFile
+    checks_deadlock: bool = False
+    may_simulate: bool = False
+    may_count_coverage: bool = False
+    is_probe: bool = False
+
+    def copy(self) -> Search:
+        """Return the same search without coverage, to be edited and run in a folder of its own."""
+        return Search(self.workspace.copy(), ConfigFile(self.config.text), self.checks_deadlock, self.may_simulate)
+
+    def with_only(self, keyword: str, name: str) -> Search:
+        """Return an exhaustive search of the same behaviours that checks just this INVARIANT or PROPERTY."""
+        search = Search(self.workspace.copy(), ConfigFile(self.config.text))
+        for other in ("INVARIANT", "PROPERTY", "POSTCONDITION", "_POSSIBLE"):
+            search.config.replace(other)
+        search.config.replace(keyword, [name])
+        return search
+
+
+class Tools:
+    """The tools for one check, whose runs of TLC share the time limit.
+
+    `seconds` is the time of those runs so far. `stopped` says why precede ended one; no further probe starts then.
+    """
+
+    def __init__(self, run: SpecRun, on_progress: OnProgress | None = None) -> None:
+        self.run, self.on_progress = run, on_progress
+        self.java = find_java()
+        self.seconds = 0.0
+        self.stopped: str | None = None
+
+    def count_workers(self, config: ConfigFile) -> int:
+        """Return the number of TLC's threads: one if this TLC could miss violations of liveness with more."""
+        if config.names("PROPERTY") and not supports_parallel_liveness(self.run.jar.path):
+            return 1
+        return self.run.workers
+
+    def run_tlc(self, search: Search, patience: float | None = None) -> TlcProcess:
+        """Run TLC for the time that is left. Giving up earlier, after `patience` seconds, does not set `stopped`."""
+        run, workspace = self.run, search.workspace
+        workspace.write()
+        (workspace.folder / f"{workspace.root}.cfg").write_text(search.config.text + "\n", encoding="utf-8")
+        folders = [folder.resolve() for folder in workspace.folders]  # they may hold classes that override modules
+        options: list[str] = []
+        if search.may_count_coverage and run.coverage:
+            options += COVERAGE_OPTIONS
+        if search.may_simulate and run.simulation:
+            options += simulation_options(run.simulation)
+        java_options = [*JAVA_OPTIONS, f"-DTLA-Library={os.pathsep.join(map(str, folders))}"]
+        if search.is_probe:
+            java_options.append(QUICK_COMPILER_OPTION)
+        workers = 1 if search.is_probe else self.count_workers(search.config)
+        command = build_tlc_command(
+            self.java, run.jar.path, workspace.folder, workspace.root, workers,
+            run.memory_limit, False, options, checks_deadlock=search.checks_deadlock,
+            more_jars=self._list_library_jars(workspace), java_options=java_options,
+        )  # fmt: skip
+        seconds_left = None if run.time_limit is None else max(run.time_limit - self.seconds, MIN_SEARCH_SECONDS)
+        if patience is not None and seconds_left is not None:
+            patience = min(patience, seconds_left)
+        process = TlcProcess(patience or seconds_left, None if search.is_probe else self.on_progress)
+        sources = {name: module.code for name, module in workspace.modules.items()}
+        process.output.read_source = lambda module: sources.get(module, "")
+        if search.is_probe:
+            process.output.max_printed = MAX_PROBE_LINES
+        process.run(command, workspace.folder)
+        if run.time_limit is not None and seconds_left is not None and process.stopped == time_is_up(seconds_left):
+            process.stopped = time_is_up(run.time_limit)  # name the user's limit, not what was left of it
+        self.seconds += process.seconds
+        if patience is None or process.stopped != time_is_up(patience):
+            self.stopped = self.stopped or process.stopped
+        return process
+
+    def probe(self, search: Search) -> Verdict:
+        """Return whether the formula of a search holds; "incomplete" if TLC was stopped or could not evaluate it."""
+        if self.stopped:
+            return Verdict.INCOMPLETE
+        process = self.run_tlc(search)
+        if process.output.kind in ("invariant", "step", "liveness"):
+            return Verdict.VIOLATED
+        return Verdict.HOLDS if process.finished else Verdict.INCOMPLETE
+
+    def run_tool(self, workspace: Workspace, main_class: str, arguments: Sequence[str]) -> CompletedProcess[str]:
+        """Run another program of the jar in the workspace's folder. Raises EnvironmentProblem if it does not end."""
+        class_path = os.pathsep.join(map(str, [self.run.jar.path, *self._list_library_jars(workspace)]))
+        options = [*JAVA_OPTIONS, *QUICK_START_OPTIONS, f"-Djava.io.tmpdir={workspace.folder}"]
+        command = [self.java, *options, "-cp", class_path, main_class, *arguments]
+        try:
+            return run_process(command, TOOL_SECONDS, cwd=workspace.folder, encoding="utf-8", errors="replace")
+        except TimeoutExpired:
+            raise EnvironmentProblem(f"{self.run.spec}: {main_class} did not finish in {TOOL_SECONDS} s") from None
+
+    def _list_library_jars(self, workspace: Workspace) -> list[Path]:
+        beside = [self.run.jar.path.with_name(name) for name in COMMUNITY_JARS]
+        return [*workspace.jars, *(jar for jar in beside if jar.is_file())]

@@ -1,0 +1,255 @@
+"""Asks TLC which action takes each step of a counterexample, with which arguments, and which messages it needs.
+
+Most specifications never remove a message, so the states do not show who read it. A step *needs* a message if it is no
+longer possible once that message is taken out of the state. Where a step could do with any of several, as with a quorum
+among more replies, the newest that suffice are kept. Nothing here affects the verdict: a step that TLC cannot repeat
+just has no details.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from precede.checker.support.errors import EnvironmentProblem
+from ..common.values import TlaParseError, Value, format_value, parse_value
+from ..traces.action_names import GENERIC_NAME
+from ..traces.message_containers import EACH, Container, find_containers
+from ..traces.messages import NO_MESSAGES
+from ..traces.tla_trace import Action, Locate, Member, StepDetails, TlaTrace
+from .action_calls import ActionDefinition, find_next_action
+from .probe_module import ProbeWriter, StepProbe
+from .spec_tools import Search, Tools
+from .syntax_tree import parse_module, span_of
+
+MAX_STEPS = 300
+"""No longer run is drawn as a picture."""
+MAX_CANDIDATES = 100
+MAX_RUNS = 8
+"""An evaluation error ends TLC, which then starts again after that trial."""
+PATIENCE_SECONDS = 60
+MAX_ARGUMENT = 20
+MAX_ALTERNATIVES = 3
+SAYING = re.compile(r'<<\s*"precede begins",(.*?),\s*"precede ends"\s*>>', re.DOTALL)
+AS_COUNTER = r"(?:\|->|\+|==)\s*(?:Bag)?Cardinality\(\s*{0}\s*\)(?!\s*[<>=#\\*])|Cardinality\(\s*{0}\s*\)\s*\+"
+"""A variable whose size numbers the new messages. A send then needs all earlier ones, without reading any."""
+INCOMPARABLE = re.compile(r"Attempted to (?:check equality|compare)")
+
+
+class Call(NamedTuple):
+    """A call of a definition, with the calls that it made."""
+
+    name: str
+    arguments: tuple[Value, ...]
+    calls: tuple[Call, ...]
+
+
+@dataclass
+class _Answer:
+    """The `ways` to take a step, each as its outermost calls, and the trials in which it stayed `possible`."""
+
+    ways: list[tuple[Call, ...]] = field(default_factory=list)
+    possible: set[int] = field(default_factory=set)
+    is_complete: bool = False
+
+
+def probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) -> TlaTrace:
+    """Return the trace with the details of its steps, and the names of their actions. Ctrl-C leaves it as it is."""
+    with suppress(KeyboardInterrupt, EnvironmentProblem):
+        return _probe_steps(tools, search, trace, locate)
+    return trace
+
+
+def _probe_steps(tools: Tools, search: Search, trace: TlaTrace, locate: Locate) -> TlaTrace:
+    if tools.stopped or not 0 < len(trace.actions) <= MAX_STEPS or trace.hints.variable == NO_MESSAGES:
+        return trace
+    containers = [one for one in find_containers(trace) if _may_hold_messages(one, trace)]
+    if not containers and not any(GENERIC_NAME.fullmatch(action.name) for action in trace.actions):
+        return trace
+    tree = parse_module(tools, search.workspace, search.workspace.root)
+    if tree is None or set(tree.variables) != trace.states[0].keys():  # an ALIAS shows something else
+        return trace
+    action = find_next_action(tree, search.config, search.workspace)
+    if action is None or not (containers or len(action.definitions) > 1):
+        return trace
+    sets = [one for one in containers if not one.is_queue and (one.is_named or one.has_compound_members)]
+    counted = {one.variable for one in sets if search.workspace.mentions(AS_COUNTER.format(one.variable))}
+    owners = {difference.member: one for one in sets for difference in one.differences}
+    probes = []
+    for number, members in enumerate(_iter_members(sets, len(trace.actions)), 1):
+        name = trace.actions[number - 1].name.partition("(")[0]
+        probes.append(StepProbe(number, name if name in action.definitions else "", members[-MAX_CANDIDATES:]))
+    answers = _run_probes(tools, ProbeWriter(search, trace, action, owners), probes)
+    actions, details = list(trace.actions), {}
+    for probe in probes:
+        answer = answers.get(probe.number)
+        if answer and answer.ways:
+            paths = [_follow_choices(way, probe.name, action.definitions) for way in answer.ways]
+            needed = None if _sends_to_any(sets, counted, probe.number) else _list_needed(probe, answer)
+            details[probe.number] = _build_details(paths, action.definitions, needed)
+            actions[probe.number - 1] = _name_step(actions[probe.number - 1], paths, action.definitions, locate)
+    return replace(trace, actions=tuple(actions), details=details)
+
+
+def _may_hold_messages(container: Container, trace: TlaTrace) -> bool:
+    if trace.hints.variable:
+        return bool({container.variable, container.name} & set(trace.hints.variable.replace(" ", "").split(",")))
+    is_inbox = EACH in container.path and container.is_queue and container.is_consumed
+    return container.is_named or (not container.is_store and (container.has_compound_members or is_inbox))
+
+
+def _sends_to_any(containers: Sequence[Container], variables: set[str], step: int) -> bool:
+    additions = (one for container in containers for one in container.differences if one.change > 0)
+    return any(one.step == step and one.member.variable in variables for one in additions)
+
+
+def _iter_members(containers: Sequence[Container], steps: int) -> Iterator[list[Member]]:
+    """Yield the members of the containers before each step, the oldest first."""
+    differences = sorted((one for container in containers for one in container.differences), key=lambda one: one.step)
+    counts = Counter[Member]()
+    for step in range(steps):
+        for difference in differences:
+            if difference.step == step:
+                counts[difference.member] += difference.change
+        yield list(+counts)
+
+
+def _run_probes(tools: Tools, writer: ProbeWriter, probes: Sequence[StepProbe]) -> dict[int, _Answer]:
+    """Return the answers by step. A trial that TLC cannot evaluate counts as one in which the step is impossible."""
+    answers: dict[int, _Answer] = {}
+    pending, deadline = list(probes), tools.seconds + PATIENCE_SECONDS
+    for _ in range(MAX_RUNS):
+        if not pending or tools.stopped or tools.seconds >= deadline:
+            break
+        process = tools.run_tlc(writer.build_search(pending), patience=deadline - tools.seconds)
+        last_trial = _read_answers("\n".join(process.output.printed), answers)
+        if process.finished or process.stopped or last_trial is None:
+            break
+        step, trial = last_trial
+        pending = [probe for probe in pending if probe.number >= step]
+        if not writer.compares_texts and any(map(INCOMPARABLE.search, process.output.errors)):
+            writer.compares_texts = True
+        elif trial == 0:
+            del answers[pending.pop(0).number]
+        else:
+            for probe in pending if trial == 1 else pending[:1]:  # trial 1 is only a short cut
+                probe.skipped.add(trial)
+    return answers
+
+
+def _read_answers(printed: str, answers: dict[int, _Answer]) -> tuple[int, int] | None:
+    """Add what TLC printed to the answers. Return the step and the number of the last trial that it began."""
+    step = trial = 0
+    for saying in SAYING.findall(printed):
+        try:
+            words = parse_value(f"<<{saying}>>")
+        except TlaParseError:  # an argument that TLC does not enumerate
+            continue
+        match words:
+            case ("trial", int(step), int(trial)) if trial == 0:
+                answers[step] = _Answer()
+            case ("calls", tuple(entries)) if step in answers:
+                answers[step].ways.append(_nest_calls(entries))
+            case ("possible",) if step in answers:
+                answers[step].possible.add(trial)
+            case ("done",) if step in answers:
+                answers[step].is_complete = True
+    return (step, trial) if step else None
+
+
+def _nest_calls(entries: Sequence[tuple[Value, ...]]) -> tuple[Call, ...]:
+    """Turn <<name>> at the start of each call and <<name, arguments>> at its end into a tree.
+
+    A definition that TLC evaluated as a mere condition, and found false, has a start without an end.
+    """
+    names, levels = [""], [list[Call]()]
+    for name, *arguments in entries:
+        if not arguments:
+            names.append(name)
+            levels.append([])
+        elif name in names[1:]:
+            start = len(names) - 1 - names[::-1].index(name)
+            inner = tuple(call for level in levels[start:] for call in level)
+            del names[start:], levels[start:]
+            levels[-1].append(Call(name, arguments[0], inner))
+    return tuple(call for level in levels for call in level)
+
+
+def _list_needed(probe: StepProbe, answer: _Answer) -> tuple[Member, ...] | None:
+    if not answer.is_complete:
+        return None
+    if 1 in answer.possible:
+        return ()
+    return tuple(member for trial, member in enumerate(probe.candidates, 2) if trial not in answer.possible)
+
+
+def _follow_choices(calls: Sequence[Call], label: str, definitions: Mapping[str, ActionDefinition]) -> list[Call]:
+    """Return the calls from the outermost to the action of the step: past TLC's own `label`, and then on while a
+    definition only chooses among others. Helpers such as Send are not reached, since their callers assign variables."""
+    path = _find_call(calls, label) or list(calls[:1])
+    # TLC sees through Prepare(b) == Send(...), but the outer name says more.
+    while path[1:] and path[-2].arguments and not definitions[path[-2].name].is_choice:
+        path.pop()
+    while path:
+        definition = definitions[path[-1].name]
+        is_next = len(path) == 1 or GENERIC_NAME.fullmatch(definition.name)
+        chosen = [call for call in path[-1].calls if call.name in definition.choices]
+        if not chosen or not definition.is_choice or (definition.assigns and not is_next):
+            break
+        path.append(chosen[0])
+    return path
+
+
+def _find_call(calls: Sequence[Call], name: str) -> list[Call]:
+    for call in calls:
+        if call.name == name:
+            return [call]
+        if inner := _find_call(call.calls, name):
+            return [call, *inner]
+    return []
+
+
+def _list_common_arguments(
+    paths: Sequence[Sequence[Call]], definitions: Mapping[str, ActionDefinition]
+) -> list[tuple[str, Value]]:
+    """Return the arguments on which all ways to take a step agree, those of the innermost call first."""
+    first, *others = (
+        [
+            pair
+            for call in reversed(path)
+            for pair in zip(definitions[call.name].parameters, call.arguments, strict=False)
+        ]
+        for path in paths
+    )
+    return [pair for pair in dict.fromkeys(first) if all(pair in other for other in others)]
+
+
+def _build_details(
+    paths: Sequence[Sequence[Call]], definitions: Mapping[str, ActionDefinition], needed: tuple[Member, ...] | None
+) -> StepDetails:
+    names = dict.fromkeys(tuple(call.name for call in path) for path in paths if path)
+    return StepDetails(tuple(names), tuple(_list_common_arguments(paths, definitions)), needed)
+
+
+def _name_step(
+    labelled: Action, paths: Sequence[Sequence[Call]], definitions: Mapping[str, ActionDefinition], locate: Locate
+) -> Action:
+    """Name a step after its action, with the short arguments; if several actions explain it, after all of them."""
+    names = list(dict.fromkeys(path[-1].name for path in paths if path))
+    if not names or not all(paths):
+        return labelled
+    if len(names) > 1:
+        return Action(" or ".join(names[:MAX_ALTERNATIVES]) + (" or ..." if names[MAX_ALTERNATIVES:] else ""))
+    definition, values = definitions[names[0]], dict(reversed(_list_common_arguments(paths, definitions)))
+    texts = (format_value(values[name]) if name in values else name for name in definition.parameters)
+    shown = [
+        text if len(text) <= MAX_ARGUMENT else name for name, text in zip(definition.parameters, texts, strict=True)
+    ]
+    span = span_of(definition.body)
+    is_same = labelled.name.partition("(")[0] == definition.name
+    location = labelled.location if is_same else locate(span.module, span.line)
+    return Action(definition.name + (f"({', '.join(shown)})" if shown else ""), location)

@@ -1,0 +1,301 @@
+"""Recognises the messages of a TLA+ run, names them, and finds one that overtakes another; or says why there are none.
+
+`message_channels` chooses the variables that hold messages, and `message_transit` follows each message through the run.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import counted, join_with_and
+from ..common.values import Value, is_record, list_pairs, natural_order
+from .message_addresses import name_of
+from .message_channels import MAX_COPIES, ChannelSearch
+from .message_containers import MESSAGE_NAME
+from .message_labels import format_label, split_kind
+from .message_transit import ANYONE, MAX_SEARCHED, Copy, Fate, Transit
+from .step_actors import OTHERS
+from .tla_trace import TlaTrace
+
+NO_MESSAGES = "none"
+MAX_PROCESSES = 60
+MAX_LISTED = 6
+
+
+class Overtaking(NamedTuple):
+    """A process received `early`, although it had not received `late`, which was sent causally before."""
+
+    early: Copy
+    late: Copy
+
+    def __str__(self) -> str:
+        return f"{self.early.label} overtakes {self.late.label} at {self.early.receiver}"
+
+
+@dataclass
+class Messages:
+    """The messages of a run, in the order of sending, and for each step the processes that take part in it.
+
+    Each of the `copies` is an arrow. The `unread` messages have none, since they name no receiver and no other process
+    reads them. `sent_in` and `ended_in` have both kinds, by step.
+    """
+
+    variables: list[str]
+    processes: list[str]
+    copies: list[Copy]
+    unread: list[Copy]
+    actors: list[list[str]] = field(default_factory=list)
+    overtaking: Overtaking | None = None
+    notes: list[str] = field(default_factory=list)
+    sent_in: dict[int, list[Copy]] = field(default_factory=lambda: defaultdict(list))
+    ended_in: dict[int | None, list[Copy]] = field(default_factory=lambda: defaultdict(list))
+    _remarks: dict[int | None, list[str]] = field(default_factory=lambda: defaultdict(list))
+
+    def __post_init__(self) -> None:
+        for copy in (*self.copies, *self.unread):
+            self.sent_in[copy.sent].append(copy)
+            self.ended_in[copy.ended].append(copy)
+            if copy.peeked:
+                self._remarks[copy.peeked].append(f"{copy.receiver} reads {copy.label}, which stays (inferred)")
+            if copy.removed:
+                self._remarks[copy.removed].append(f"{_name_copy(copy)}, read in step {copy.ended}, is removed")
+
+    def describe_step(self, step: int) -> str:
+        """Say what happens to messages in a step, counted from 1; "" if nothing does."""
+        parts = []
+        receipts = defaultdict(list)
+        for copy in self.ended_in[step]:
+            if copy.lost:
+                parts.append(f"{_name_copy(copy)} is {'gone' if copy.inferred else 'dropped'}")
+            else:
+                receipts[copy.receiver, copy.inferred].append(copy.label)
+        parts += [
+            f"{receiver} receives {', '.join(labels)}{' (inferred)' if inferred else ''}"
+            for (receiver, inferred), labels in receipts.items()
+        ]
+        parts += self._remarks[step]
+        multicasts = defaultdict(list)
+        for copy in self.sent_in[step]:
+            if copy.original:
+                parts.append(f"{_name_copy(copy)} is duplicated{' or sent again' if copy.may_be_resent else ''}")
+            else:
+                multicasts[copy.sender, copy.label].append(copy.receiver)
+        for (sender, label), receivers in multicasts.items():
+            named = ", ".join(sorted(filter(None, receivers), key=natural_order))
+            parts.append(f"{sender} sends {label}" + (f" to {named}" if named else ""))
+        return "; ".join(parts)
+
+
+def _name_copy(copy: Copy) -> str:
+    return copy.label if copy.receiver == ANYONE else f"{copy.label} to {copy.receiver}"
+
+
+def find_messages(trace: TlaTrace) -> Messages | None:
+    """Return the messages of a run, or None if none between two processes can be recognised."""
+    transit = None if trace.hints.variable == NO_MESSAGES else ChannelSearch(trace).follow_likely_channels()
+    if transit is None:
+        return None
+    everything = sorted(transit.copies, key=lambda copy: copy.sent)
+    copies = [copy for copy in everything if copy.receiver != ANYONE]
+    processes = _list_processes(transit)
+    if not copies or len(processes) > MAX_PROCESSES:
+        return None
+    _name_messages(everything)
+    read = {copy.message for copy in copies}
+    unread = [copy for copy in everything if copy.receiver == ANYONE and (copy.message not in read or copy.original)]
+    messages = Messages([channel.container.name for channel in transit.channels], processes, copies, unread)
+    messages.actors = [_list_actors(messages, step, transit) for step in range(1, len(trace.states))]
+    messages.notes = _list_notes(transit, messages)
+    messages.overtaking = _find_overtaking(messages, transit)
+    return messages
+
+
+def explain_no_diagram(trace: TlaTrace) -> str:
+    """Return why `find_messages` finds nothing in a run, and which option would help."""
+    if trace.hints.variable == NO_MESSAGES:
+        return "--messages none was given"
+    search = ChannelSearch(trace)
+    if search.too_large:
+        return (
+            f"{search.too_large[0].name} has over {MAX_COPIES:,} messages; --messages VARIABLE names another variable"
+        )
+    transit = search.follow_likely_channels()
+    if transit and len(_list_processes(transit)) > MAX_PROCESSES:
+        return f"the messages name over {MAX_PROCESSES} processes; --sender and --receiver name other fields"
+    advice = "--sender FIELD and --receiver FIELD name their ends"
+    for candidate in search.candidates:
+        name = candidate.channel.container.name
+        if any(copy.receiver != ANYONE for copy in candidate.copies):
+            return f"each message in {name} goes from a process to itself; {advice}"
+        if {copy.sender for copy in candidate.copies} == {OTHERS}:
+            return (
+                f"no variable is a function of processes, so it is unknown who sends the messages in {name}; {advice}"
+            )
+        if _is_probed(trace):
+            return f"the messages in {name} name no receiver, and no other process reads one in this run; {advice}"
+        return (
+            f"the messages in {name} name no receiver, and the states do not show who reads them; "
+            "give --receiver FIELD, or let `precede tlc` on the specification find the readers"
+        )
+    return _explain_no_channel(trace, search)
+
+
+def _explain_no_channel(trace: TlaTrace, search: ChannelSearch) -> str:
+    changing = [one for one in search.containers if any(difference.step for difference in one.differences)]
+    named = [name for name in trace.states[0] if MESSAGE_NAME.search(name)]
+    if (
+        named
+        and not trace.hints.variable
+        and all(state[name] == trace.states[0][name] for name in named for state in trace.states)
+    ):
+        return f"{named[0]} does not change in this run, so no message is sent; --messages names another variable"
+    likely = [one for one in changing if one.is_named or one.has_compound_members]
+    if likely:
+        container = max(likely, key=lambda one: (one.is_named, not one.is_store))
+        example = container.differences[0].member.value
+        fields = [str(name) for name, _ in list_pairs(example)][:MAX_LISTED]
+        choices = f" (its {'fields' if is_record(example) else 'positions'}: {', '.join(fields)})" if fields else ""
+        return (
+            f"no sender and receiver are known for the members of {container.name}; if they are messages, give "
+            f"--messages {container.name} --sender FIELD --receiver FIELD{choices}"
+        )
+    for name in named:
+        if any(state[name] != trace.states[0][name] for state in trace.states):
+            return f"{name} is no set, bag or sequence of messages; --messages names another variable"
+    if changing:
+        names = join_with_and([one.name for one in changing[:MAX_LISTED]])
+        return f"nothing suggests messages in {names}; --messages VARIABLE names the variable that has them"
+    return "no set, bag or sequence gains or loses a member in this run, so --messages has nothing to select"
+
+
+def require_usable_hints(trace: TlaTrace) -> None:
+    """Raise UsageError if the trace has hints, but they select no message."""
+    if any(trace.hints) and trace.hints.variable != NO_MESSAGES and find_messages(trace) is None:
+        flags = zip(("--messages", "--sender", "--receiver"), trace.hints, strict=True)
+        given = " ".join(f"{flag} {value}" for flag, value in flags if value)
+        raise UsageError(
+            f"{given}: this selects no message between two processes; the variables are {', '.join(trace.states[0])}, "
+            "and --sender and --receiver take a field such as from or msg.from, a position in a tuple, "
+            "or index1 or index2 of a queue"
+        )
+
+
+def _is_probed(trace: TlaTrace) -> bool:
+    """Return whether TLC has said for each step which messages it needs."""
+    return sum(details.needed is not None for details in trace.details.values()) == len(trace.actions)
+
+
+def _list_processes(transit: Transit) -> list[str]:
+    """Return the processes that send or receive, and the idle ones that have a queue beside theirs."""
+    names = {name for copy in transit.copies for name in (copy.sender, copy.receiver)} - {ANYONE}
+    for channel in transit.channels:
+        indices = {name_of(index) for index in channel.container.indices}
+        envelopes = (envelope for envelopes in channel.envelopes.values() for envelope in envelopes)
+        if not channel.has_fields and all(envelope.receiver in indices for envelope in envelopes):
+            names |= indices
+    return sorted(names, key=natural_order)
+
+
+def _list_notes(transit: Transit, messages: Messages) -> list[str]:
+    """Return the remarks on how to read the diagram, and on what it cannot show."""
+    notes, fates = [], {copy.fate for copy in messages.copies + messages.unread}
+    containers = [channel.container for channel in transit.channels]
+    growing = {container.name for container in containers if not container.is_consumed and not container.is_queue}
+    if Fate.INFERRED in fates:
+        notes.append("a dashed arrow is inferred: the states alone do not show that receipt")
+    if _is_probed(transit.trace) and any(not copy.ended and copy.channel in growing for copy in messages.copies):
+        notes.append("a message that no step needed is shown as still in transit")
+    if Fate.GONE in fates:
+        notes.append("a message that is gone (?) was either received or dropped")
+    if messages.unread:
+        notes.append("a message that names no receiver has an arrow only to the processes that read it")
+    if OTHERS in messages.processes:
+        notes.append(f"{OTHERS} has the steps of no particular process")
+    notes += [
+        f"no message leaves {container.name} in this run, so receipts may be missing"
+        for container in containers
+        if not container.is_consumed and (container.is_queue or not _is_probed(transit.trace))
+    ]
+    notes += [
+        f"{counted(len(container.negative), 'message')} with a negative count in {container.name}: not drawn"
+        for container in containers
+        if container.negative
+    ]
+    skipped = (+transit.skipped).items()
+    return notes + [
+        f"{counted(n, 'message')} in {name} without a known sender or receiver: not drawn" for name, n in skipped
+    ]
+
+
+def _list_actors(messages: Messages, step: int, transit: Transit) -> list[str]:
+    """Return the processes that send or receive in a step; if it moves no message, the one whose variables change."""
+    ended, sent = messages.ended_in[step], messages.sent_in[step]
+    actors = {copy.receiver for copy in ended if not copy.lost} | {copy.sender for copy in sent if not copy.original}
+    if not actors:
+        actors = {transit.actors.by_state(step) if ended or sent else transit.step_actors[step]}
+    return sorted(actors.intersection(messages.processes), key=natural_order)
+
+
+def _name_messages(copies: Sequence[Copy]) -> None:
+    """Number and label the messages. Equal copies that one process sends in one step are one message."""
+    numbers: dict[tuple[int, str, str, Value], int] = {}
+    has_many_channels = len({copy.channel for copy in copies}) > 1
+    for copy in copies:
+        if copy.original:
+            copy.message, copy.label = copy.original.message, copy.original.label
+            continue
+        copy.message = numbers.setdefault((copy.sent, copy.sender, copy.channel, copy.content), len(numbers) + 1)
+        # With a variable for each kind of message, the variable's name is the kind.
+        is_kind = has_many_channels and not split_kind(copy.content)[0]
+        copy.label = format_label(copy.content, copy.channel if is_kind else "") or f"m{copy.message}"
+
+
+def _find_overtaking(messages: Messages, transit: Transit) -> Overtaking | None:
+    """Return the last certain receipt at which a causally earlier message to the same process is certainly unread."""
+    # Vector clocks whose entries are steps: the last send of each process that a process, or a message, knows of.
+    latest: dict[str, dict[str, int]] = defaultdict(dict)
+    pasts: dict[int, dict[str, int]] = {}
+    receipts = []
+    for step in range(len(messages.actors) + 1):
+        for copy in messages.ended_in[step]:
+            if copy.fate is Fate.RECEIVED and copy.receiver != OTHERS:
+                receipts.append(copy)
+                known = latest[copy.receiver]
+                known.update({name: max(sent, known.get(name, 0)) for name, sent in pasts[copy.message].items()})
+        for copy in messages.sent_in[step]:
+            if not copy.original:
+                latest[copy.sender][copy.sender] = step if copy.sender != OTHERS else 0
+                pasts[copy.message] = dict(latest[copy.sender])
+    for early in reversed(receipts[-MAX_SEARCHED:]):
+        for late in messages.copies:
+            is_pending = late.ended is None or (late.ended > (early.ended or 0) and not late.lost)
+            is_earlier = 0 < late.sent < early.sent and late.sent <= pasts[early.message].get(late.sender, 0)
+            if late.receiver == early.receiver and is_pending and is_earlier and not late.original:
+                if _is_unread(late, early.ended or 0, messages, transit):
+                    return Overtaking(early, late)
+                break
+    return None
+
+
+def _is_unread(late: Copy, until: int, messages: Messages, transit: Transit) -> bool:
+    """Return whether the receiver has certainly not seen a message, or an equal one, up to the step `until`.
+
+    Any step of the receiver may read a message and leave it in place, unless the step receives another one, or TLC
+    has found that it does not need this one.
+    """
+    for copy in messages.copies:
+        is_equal = (copy.sender, copy.receiver, copy.content) == (late.sender, late.receiver, late.content)
+        if is_equal and (copy.peeked or copy.ended or until + 1) <= until and copy.fate is not Fate.DROPPED:
+            return False
+    is_set = all(not one.container.is_queue for one in transit.channels if one.container.name == late.channel)
+    for step in range(late.sent + 1, until):
+        details, actor = transit.trace.details.get(step), transit.step_actors[step]
+        is_probed = is_set and details is not None and details.needed is not None
+        may_be_receiver = actor == late.receiver or (not actor and transit.actors.changes_state(step))
+        if may_be_receiver and not is_probed and not messages.ended_in[step]:
+            return False
+    return True

@@ -1,0 +1,199 @@
+"""Finds the process that takes each step of a TLA+ run.
+
+TLA+ has no processes. The best evidence is the entry that a step changes in the variables that are functions of
+processes; then come the arguments of its action. A party without such entries, as the leader in Paxos, gets a line of
+its own, which is named after its role or its action's argument.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+from typing import NamedTuple
+
+from ..common.values import Function, Process, Symbol, Value, is_record, list_pairs
+from .action_names import Effect, find_role, list_effects
+from .message_addresses import name_of
+from .message_containers import EACH
+from .tla_trace import TlaTrace, changed_variables
+
+OTHERS = "(others)"
+"""The line for all steps that belong to no process, role or argument."""
+PROCESS_PARAMETER = re.compile(r"(?i:self|[pqijn]|pid|node|proc|process|rm|acc|server|replica|client|src|sender|from)|")
+VALUE_PARAMETER = re.compile(r"(?i:[dvxmk]|val|value|msg|cmd|key|data|text|op)\d*")
+PARTY_PARAMETER = re.compile(
+    r"(?i:[acijlnpqrsw]\d*|[cp]?id|rm|src|from|self"
+    r"|.*(?:node|proc|serv|client|acc|propos|learn|lead|repl|send|recv|receiv|coord|work|peer|party|partic|user|host).*)"
+)
+"""A name in such a parameter is a party even if it has no variables. In any other it may be data."""
+ROUND_PARAMETER = re.compile(r"(?i:b|bal|ballot|r|rnd|round|term|view|epoch)")
+BALLOT_PARAMETER = re.compile(r"(?i:b|bal|ballot)")
+"""In Paxos, a ballot stands for its leader."""
+NUMBERED_NAME = re.compile(r"[A-Za-z_]+\d+")
+
+
+class _Changes(NamedTuple):
+    """The processes whose entries a step changes, that of PlusCal's `pc` alone if it changes, and whether the step
+    changes a variable that is neither a channel nor a function of processes."""
+
+    processes: frozenset[str]
+    is_global: bool
+
+
+class Actors:
+    """The actors of a run's steps, which count from 1. `processes` are the indices of the processes' variables.
+
+    `channels` are the paths of the containers that may hold messages. `addresses` are the processes that those name.
+    """
+
+    def __init__(self, trace: TlaTrace, channels: Collection[tuple[str, ...]], addresses: set[str]) -> None:
+        self.trace, self.channels, self.addresses = trace, set(channels), addresses
+        steps = range(1, len(trace.states))
+        self._arguments = {step: trace.list_arguments(step) for step in steps}
+        self._tables = self._find_tables()
+        self.processes = addresses.union(*self._tables.values())
+        self._changes = {step: self._find_changes(step) for step in steps}
+        self._by_state = {step: self._choose_changed(step) for step in steps}
+        self._process_parameters = {
+            next((name for name, value in self._arguments[step] if name_of(value) == actor), None)
+            for step, actor in self._by_state.items()
+        }
+        roles = {step: find_role(trace, step) for step in steps}
+        self._global_roles = {roles[step] for step in steps if self._changes[step].is_global} - {""}
+        self._global_roles -= {roles[step] for step in steps if self._changes[step].processes}
+
+    def by_state(self, step: int) -> str:
+        """Return the process whose variables change in a step; "" if there is none, or no single one."""
+        return self._by_state.get(step, "")
+
+    def changes_state(self, step: int) -> bool:
+        """Return whether a step changes anything but the channels."""
+        return any(self._changes[step])
+
+    def has_variables(self, process: str) -> bool:
+        """Return whether some variable has an entry for this process."""
+        return any(process in domain for domain in self._tables.values())
+
+    def changes_process(self, step: int, process: str) -> bool:
+        """Return whether a step changes a variable of this process."""
+        return process in self._changes[step].processes
+
+    def by_argument(self, step: int) -> str:
+        """Return the first argument of a step's action that is a process; or ""."""
+        if not step or find_role(self.trace, step) in self._global_roles:  # as in TMRcvPrepared(rm)
+            return ""
+        for parameter, value in self._arguments[step]:
+            # A number is a process only by the name of its parameter, since ballots and rounds are numbers too.
+            is_process = parameter in self._process_parameters or PROCESS_PARAMETER.fullmatch(parameter)
+            if name_of(value) in self.processes and (is_process or not isinstance(value, int)):
+                return name_of(value)
+            is_name = isinstance(value, Symbol | Process | str)
+            if BALLOT_PARAMETER.fullmatch(parameter) or (is_name and PARTY_PARAMETER.fullmatch(parameter)):
+                break  # a party without variables, which `name_outsider` names
+        return ""
+
+    def name_outsider(self, step: int, excluded: str = "") -> str:
+        """Return the line for a step that changes no process, never `excluded`; "" if it may be some process's step."""
+        if self._changes[step].processes:
+            return ""
+        role = find_role(self.trace, step)
+        for parameter, value in self._arguments[step]:
+            if not parameter or name_of(value) == excluded:
+                continue
+            if role in self._global_roles and name_of(value) in self.processes:
+                continue
+            if isinstance(value, Symbol | Process | str) and PARTY_PARAMETER.fullmatch(parameter):
+                return name_of(value)
+            if type(value) is int and PROCESS_PARAMETER.fullmatch(parameter):
+                return str(value)
+            if type(value) is int and any(one.fullmatch(parameter) for one in (ROUND_PARAMETER, PARTY_PARAMETER)):
+                return f"{parameter}={value}"
+        is_anonymous = Effect.UNKNOWN in list_effects(self.trace, step) and not self._changes[step].is_global
+        return role or ("" if is_anonymous else OTHERS)
+
+    def _find_tables(self) -> dict[tuple[str, ...], frozenset[str]]:
+        """Return the path and the domain of each function of processes: a variable, or a field of a record variable."""
+        first, last = self.trace.states[0], self.trace.states[-1]
+        domains = Counter(_domain(value) for value in first.values())
+        known = self.addresses | _domain(first.get("pc"))
+        known |= {name_of(value) for arguments in self._arguments.values() for _, value in arguments}
+
+        def is_table(value: Value, later: Value) -> bool:
+            domain = _domain(value)
+            if not domain or domain != _domain(later):
+                return False
+            # TLC prints a function of strings like a record.
+            has_names = domain & known or all(map(NUMBERED_NAME.fullmatch, domain))
+            return not is_record(value) or bool(has_names) or (domains[domain] > 1 and not self.addresses)
+
+        tables: dict[tuple[str, ...], frozenset[str]] = {}
+        for variable, value in first.items():
+            if (variable,) in self.channels:
+                continue
+            if is_table(value, last[variable]):
+                tables[variable,] = _domain(value)
+            elif is_record(value):
+                later = dict(list_pairs(last[variable]))
+                parts = list_pairs(value)
+                tables |= {(variable, name): _domain(part) for name, part in parts if is_table(part, later.get(name))}
+        return tables
+
+    def _find_changes(self, step: int) -> _Changes:
+        before, after = self.trace.states[step - 1 : step + 1]
+        changed: dict[tuple[str, ...], set[str]] = {}
+        is_global = False
+        for variable in changed_variables(before, after):
+            for path in self._iter_changed_paths((variable,), before.get(variable), after[variable]):
+                table = next((path[:size] for size in (1, 2) if path[:size] in self._tables), None)
+                if table and (owner := self._find_owner(step, self._tables[table], path[len(table) :])):
+                    changed.setdefault(table, set()).add(owner)
+                else:
+                    is_global = True
+        if len(changed.get(("pc",), ())) == 1:
+            return _Changes(frozenset(changed["pc",]), is_global)
+        # Functions of keys or slots also look like those of processes, so those that messages name count first.
+        named = [names for table, names in changed.items() if self._tables[table] & self.addresses]
+        return _Changes(frozenset().union(*(named or changed.values())), is_global)
+
+    def _find_owner(self, step: int, domain: frozenset[str], keys: Sequence[str]) -> str:
+        """Return the process to which a changed entry belongs: its first key, unless the action is that of a process
+        of another kind. Then it is that process if the entry has it as a later key, as in state[slot][acceptor]."""
+        arguments = {name_of(value): parameter for parameter, value in self._arguments[step]}
+        if not keys or keys[0] in arguments or domain & self.addresses:
+            return keys[0] if keys else ""
+        foreign = [name for name in arguments if name not in domain and not VALUE_PARAMETER.fullmatch(arguments[name])]
+        if later := next((key for key in keys[1:] if key in foreign), ""):
+            return later
+        return "" if any(name in self.processes and not name.isdigit() for name in foreign) else keys[0]
+
+    def _iter_changed_paths(self, path: tuple[str, ...], old: Value, new: Value) -> Iterator[tuple[str, ...]]:
+        """Yield the paths at which two values differ outside the channels, down to the entries of processes."""
+        around = [channel for channel in self.channels if _starts_with(channel, path)]
+        if old == new or any(len(channel) == len(path) for channel in around):
+            return
+        olds, news = _entries(old), _entries(new)
+        if (len(path) > 2 and not around) or not olds or olds.keys() != news.keys():
+            yield path
+            return
+        for key in olds:
+            yield from self._iter_changed_paths((*path, key), olds[key], news[key])
+
+    def _choose_changed(self, step: int) -> str:
+        changed = self._changes[step].processes
+        if len(changed) == 1:
+            return next(iter(changed))
+        return next((name for _, value in self._arguments[step] if (name := name_of(value)) in changed), "")
+
+
+def _starts_with(channel: Sequence[str], path: Sequence[str]) -> bool:
+    return len(channel) >= len(path) and all(part in (EACH, key) for part, key in zip(channel, path, strict=False))
+
+
+def _entries(value: Value) -> dict[str, Value]:
+    pairs = value.pairs if isinstance(value, Function) else list_pairs(value)
+    return {name_of(key): part for key, part in pairs}
+
+
+def _domain(value: Value) -> frozenset[str]:
+    return frozenset(_entries(value))

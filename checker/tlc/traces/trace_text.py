@@ -1,0 +1,171 @@
+"""Prints the run of a TLA+ specification: one sentence, the diagram if there are messages, and the steps."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from rich.text import Text
+
+from precede.checker.core.trace.values import printable
+from precede.checker.render import Arrow, Chart, Row, draw_text
+from precede.checker.render.report import fit_lines
+from precede.checker.render.text import MAX_ROWS
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import counted
+from ..common.values import format_value
+from .changes import list_changes
+from .messages import NO_MESSAGES, Messages, explain_no_diagram, find_messages
+from .tla_trace import State, TlaTrace
+
+MAX_STEPS = 40
+MAX_CHANGES = 12
+MAX_CHARACTERS = 300
+
+
+def summarize(trace: TlaTrace, messages: Messages | None) -> str:
+    """Return the sentence under the verdict: what goes wrong, and which message was overtaken.
+
+    Nothing says that the overtaking caused the failure, so the sentence does not connect them.
+    """
+    overtaking = messages and messages.overtaking
+    if not overtaking:
+        return trace.explanation
+    remark = f"{overtaking} in step {overtaking.early.ended}"
+    return f"{trace.explanation} (also in this run: {remark})" if trace.explanation else remark
+
+
+def chart_of(trace: TlaTrace, messages: Messages) -> Chart:
+    """Return the space-time diagram of a run."""
+    columns = {name: index for index, name in enumerate(messages.processes)}
+    overtaking, rows = messages.overtaking, []
+    for step, (action, actors) in enumerate(zip(trace.actions, messages.actors, strict=True), 1):
+        text = messages.describe_step(step)
+        is_wrong = step == len(trace.actions) and trace.failure is not None and trace.loop is None
+        note = f"overtakes {overtaking.late.label}" if overtaking and overtaking.early.ended == step else ""
+        marked = tuple(columns[name] for name in actors)
+        if is_wrong:
+            rows.append(Row(marked, text or action.name, "wrong", note))
+        else:
+            rows.append(Row(marked, text or action.name, "event" if text else "minor", note))
+    # The row of step n has the index n - 1.
+    indices = {copy: index for index, copy in enumerate(messages.copies)}
+    arrows = [
+        Arrow(
+            columns[copy.sender], columns[copy.receiver], copy.sent - 1 if copy.sent else None,
+            copy.ended and copy.ended - 1, copy.label, highlighted=copy in (overtaking or ()), lost=copy.lost,
+            copy_of=indices[copy.original] if copy.original else None, inferred=copy.inferred,
+        )
+        for copy in messages.copies
+    ]  # fmt: skip
+    return Chart(messages.processes, rows, arrows, loop=trace.loop)
+
+
+def counterexample_lines(trace: TlaTrace) -> list[Text]:
+    """Return what follows the verdict. A long run and long values are abridged."""
+    messages = find_messages(trace)
+    skipped = len(trace.actions) - MAX_STEPS if len(trace.actions) > MAX_ROWS else 0
+    lines = _opening(trace, messages, MAX_ROWS) + _excuse_diagram(trace, messages)
+    if skipped:
+        lines += fit_lines([f"{skipped:,} steps are not listed; --trace FILE and `precede trace show FILE` list all"])
+    steps = range(skipped + 1, len(trace.states))
+    return lines + fit_lines([*_run_lines(trace, list(steps), initial=not messages and not skipped, whole=False)])
+
+
+def trace_lines(
+    trace: TlaTrace, verbose: bool = False, differences: bool = False, process: int | str | None = None
+) -> list[Text]:
+    """Return the text of `precede trace show`. Raises UsageError for a `process` that the run does not have.
+
+    `verbose` abridges nothing, and shows whole states unless `differences` is set.
+    """
+    messages, steps = find_messages(trace), list(range(1, len(trace.states)))
+    lines = [Text(printable(verdict_of(trace)), style="bold red")] if trace.failure else []
+    lines += _opening(trace, messages if process is None else None, None if verbose else 2 * MAX_ROWS)
+    lines += _excuse_diagram(trace, messages)
+    if process is not None:
+        name = _select_process(messages, str(process))
+        steps = [step for step in steps if messages and name in messages.actors[step - 1]]
+    run = _run_lines(trace, steps, initial=verbose or not messages, whole=verbose, states=verbose and not differences)
+    origin = f"{counted(len(trace.actions), 'step')} of {trace.module}, found by {trace.source}"
+    return lines + fit_lines([*run, Text(), Text(printable(origin))])
+
+
+def verdict_of(trace: TlaTrace) -> str:
+    """Return the first line about a run that has a failure."""
+    assert trace.failure is not None
+    kind, name, location = trace.failure
+    return ": ".join(filter(None, ["error", location, name])) if kind == "error" else f"violated: {trace.failure.title}"
+
+
+def _select_process(messages: Messages | None, given: str) -> str:
+    names = messages.processes if messages else []
+    if not names:
+        raise UsageError("--process: no messages are recognised in this run, so it has no processes")
+    numbered = {str(number): name for number, name in enumerate(names, 1)} | {name: name for name in names}
+    if given not in numbered:
+        raise UsageError(f"--process {given}: the processes are {', '.join(names)}, counted from 1")
+    return numbered[given]
+
+
+def _opening(trace: TlaTrace, messages: Messages | None, max_rows: int | None) -> list[Text]:
+    sentence = _shorten(summarize(trace, messages), whole=False)
+    lines = [Text(), *fit_lines([Text(sentence, style="bold")], hang=0), Text()] if sentence else []
+    if messages and trace.actions:
+        lines += draw_text(chart_of(trace, messages), max_rows=max_rows)
+        remarks = [f"arrows: the messages in {', '.join(messages.variables)}", *messages.notes]
+        lines += [*fit_lines([Text(printable("; ".join(remarks)), style="dim")]), Text()]
+    return lines
+
+
+def _excuse_diagram(trace: TlaTrace, messages: Messages | None) -> list[Text]:
+    if messages or not trace.actions or trace.hints.variable == NO_MESSAGES:
+        return []
+    return [*fit_lines([Text(_shorten(f"no diagram: {explain_no_diagram(trace)}", whole=False), style="dim")]), Text()]
+
+
+def _run_lines(trace: TlaTrace, steps: list[int], initial: bool, whole: bool, states: bool = False) -> Iterator[Text]:
+    """Yield these steps with their changes, or with their whole `states`; and then the last state."""
+    width = len(str(len(trace.actions)))
+    indent = " " * (width + 4)
+    if initial or not trace.actions:
+        yield Text(f"{0:>{width}}  the initial state", style="bold")
+        yield from _state_lines(trace.states[0], indent, whole)
+    for step in steps:
+        action = trace.actions[step - 1]
+        if step - 1 == trace.loop:
+            yield Text("the loop begins", style="yellow")
+        name = _shorten(action.name or "a step", whole)
+        place = f"  {printable(action.location)}" if action.location else ""
+        yield Text.assemble((f"{step:>{width}}  {name}", "bold"), (place, "dim"))
+        if states:
+            yield from _state_lines(trace.states[step], indent, whole)
+        else:
+            yield from _change_lines(trace.states[step - 1], trace.states[step], indent, whole)
+    if trace.loop is not None:
+        state = f"the state after step {trace.loop}" if trace.loop else "the initial state"
+        yield Text("stuttering for ever" if trace.stutters else f"back in {state}, for ever", style="yellow")
+    if trace.actions and not states and (trace.loop is None or trace.stutters):
+        yield Text("the last state", style="bold")
+        yield from _state_lines(trace.states[-1], indent, whole)
+
+
+def _change_lines(before: State, after: State, indent: str, whole: bool) -> Iterator[Text]:
+    changes = list_changes(before, after)
+    shown = changes if whole else changes[:MAX_CHANGES]
+    for change in shown:
+        yield Text(f"{indent}{_shorten(change.path, whole)}: {_shorten(change.text, whole)}")
+    if not changes:
+        yield Text(f"{indent}no change", style="dim")
+    elif len(shown) < len(changes):
+        yield Text(f"{indent}and {len(changes) - len(shown):,} more", style="dim")
+
+
+def _state_lines(state: State, indent: str, whole: bool) -> Iterator[Text]:
+    for name, value in state.items():
+        yield Text(indent + _shorten(f"{name} = {format_value(value)}", whole))
+
+
+def _shorten(text: str, whole: bool) -> str:
+    if whole or len(text) <= MAX_CHARACTERS * 1.2:  # the remark would be as long as what it replaces
+        return printable(text)
+    return f"{printable(text[:MAX_CHARACTERS])}... ({len(text) - MAX_CHARACTERS:,} more characters)"
