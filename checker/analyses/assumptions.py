@@ -15,6 +15,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.bounds import SELF_ADDRESSING_MODES, Bounds
+from precede.checker.core.check_defaults import find_default_reading
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
@@ -190,7 +191,8 @@ def compute_cells(
     spec: str, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
 ) -> Iterator[Cell]:
     """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the errors of `explore`."""
-    loaded = load_model(spec)
+    reading = find_default_reading(spec, ())
+    loaded = load_model(spec, [reading.value] if reading else [])
     for switch in SWITCHES:
         bound = build_cell_bounds(loaded.model, switch, sends)
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.job_result import JobResult
-from precede.checker.core.problem_options import AnyModel, ProblemOptions, Property
+from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
 from precede.checker.support.options import (
     Section,
     build_options,
@@ -40,6 +40,11 @@ class ExploreOptions(ProblemOptions, SparkOptions):
     max_states: int | None = option_like(LimitOptions, "max_states", help="Stop after the level with the N-th state.")
     time_limit: float | None = option_like(LimitOptions, "time_limit")
 
+    @property
+    def takes_default_settings(self) -> bool:
+        """An exploration checks what `precede check` does."""
+        return True
+
 
 def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> JobResult:
     """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
@@ -48,13 +53,19 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
     from precede.checker.search.explicit import Limits
     from precede.checker.search.outcome import CheckOutcome
     from precede.checker.search.vacuity_checks import add_sending_report, downgrade_unfinished_scenario
-    from precede.checker.spark.explore.exploration import explore_on_spark, with_stored_properties
+    from precede.checker.spark.explore.exploration import (
+        explore_on_spark,
+        lacks_default_settings,
+        with_stored_properties,
+    )
     from precede.checker.spark.explore.jobs import SPARK_SETTINGS
     from precede.checker.spark.session import spark_session, to_spark_uri
     from precede.checker.spark.storage import parse_storage_path
 
     out = parse_storage_path(str(options.out), "--out")
     to_spark_uri(out)
+    if lacks_default_settings(problem, out):
+        problem = ProblemOptions(**{name: getattr(options, name) for name in PROBLEM_FIELDS}).build_problem()
     problem, notes = (problem, ()) if options.properties else with_stored_properties(problem, out)
     show, waits = text_callback(progress), list[str]()
 

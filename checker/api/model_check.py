@@ -298,6 +298,11 @@ class CheckOptions(LimitOptions, ProblemOptions):
         return SMALLER_DEFAULT_SENDS.get(str(self.model)) if is_named and is_default and is_exhaustive else None
 
     @property
+    def takes_default_settings(self) -> bool:
+        """Measurements are about the model's own parameters, and Z3 keeps them too."""
+        return self.mode in (Mode.EXPLORE, Mode.DIRECTED)
+
+    @property
     def max_steps(self) -> int:
         """The length of the runs that Z3 searches."""
         return self.steps or DEFAULT_STEPS

@@ -121,6 +121,11 @@ class TlcOptions(RunOptions, ProblemOptions):
             used = PROBLEM_FIELDS | {"write_spec", "generate"}
             refuse_other_options(self, used, "is for a run of TLC, and --write-spec runs nothing")
 
+    @property
+    def takes_default_settings(self) -> bool:
+        """TLC checks what `precede check` does, except where the user's files or a symmetry fix the parameters."""
+        return self.spec is None and self.write_spec is None and not self.symmetry
+
 
 @dataclass(frozen=True, kw_only=True)
 class SpecOptions(RunOptions):

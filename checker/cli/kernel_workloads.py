@@ -17,7 +17,7 @@ COMMANDS = (
     "check ks --sends 2 --symmetry",
     "check null --sends 2 --property Delivery --property NoNeedlessDelay",
     "check ses --sends 2 --engine states",
-    "check ks-lookahead --sends 2 --channel fifo",
+    "check ks-lookahead --reading KS-3e --sends 2 --channel fifo",
     "check null --sends 3 --property CausalOrder",
     "check birman-joseph --sends 1 --engine histories",
     "check mattern-fuenfrocken --sends 1 --engine histories",

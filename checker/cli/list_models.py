@@ -6,7 +6,7 @@ from typing import Any
 
 import click
 
-from precede.checker.core.problem import DEFAULT_SENDS, SMALLER_DEFAULT_SENDS, TOTAL_ORDER_SENDS
+from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, SMALLER_DEFAULT_SENDS, TOTAL_ORDER_SENDS
 from precede.checker.support.formats import LIST
 from . import completion
 from .options import STDOUT, json_option, probe_targets, write_json
@@ -41,9 +41,11 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
 
 def _describe_model(name: str, model: Any) -> dict[str, Any]:
     """Return the JSON object of one model."""
+    from precede.checker.core.check_defaults import find_default_reading, find_default_setting
     from precede.checker.core.properties import default_properties
     from precede.checker.paper_properties import CLAIMS
 
+    defaults = find_default_reading(name, ()), find_default_setting(model, (), DEFAULT_PROCESSES)
     return {
         "name": name,
         "title": model.title,
@@ -54,6 +56,7 @@ def _describe_model(name: str, model: Any) -> dict[str, Any]:
         "channel": model.channel,
         "size": model.size,
         "checked": list(default_properties(model)),
+        "check_defaults": [default.option for default in defaults if default is not None],
         "default_sends": TOTAL_ORDER_SENDS
         if "TotalOrder" in model.claims
         else SMALLER_DEFAULT_SENDS.get(name, DEFAULT_SENDS),
@@ -89,6 +92,7 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
     title = f"   {entry['title']}" if entry["title"] else ""
     lines = [Text(entry["name"], style="bold").append(title, style="not bold")]
     checked = f"{', '.join(entry['checked'])}, by default with {entry['default_sends']} sends"
+    checked += "".join(f" and {option}" for option in entry["check_defaults"])
     keys = ("source", "status", "assumes", "load", "channel", "size")
     lines += format_table([(key, entry[key]) for key in keys if entry[key]])
     lines += format_table([("checked", checked), ("claims", ", ".join(entry["claims"]) or "none")])

@@ -85,6 +85,7 @@ class Problem:
         notes = [
             f"precede does not call the method {name}: {why}" for name, why in calls.helpers.items() if matters[name]
         ]
+        notes += [default.note for default in calls.loaded.check_defaults]
         if bounds.channel == "fifo-arrival" and calls.model.direct:
             notes.append("the model has no arrival step of its own, so fifo-arrival is the same as unordered")
         if calls.delivers_atomically:

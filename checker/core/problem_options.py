@@ -11,6 +11,7 @@ from precede.checker.support.errors import UsageError
 from precede.checker.support.options import FilePath, Integer, Section, as_settings, flag_of, option
 from precede.models import Model
 from .bounds import BOUND_FLAGS, CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds, Channel, Dests, SelfAddressed
+from .check_defaults import CheckDefault, find_default_reading, find_default_setting
 from .loading.model_options import parse_process_sets
 from .problem import DEFAULT_PROCESSES, DEFAULT_SENDS, TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS, Problem
 
@@ -125,7 +126,19 @@ class ProblemOptions:
 
         Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
         """
-        return _build_problem(ProblemOptions(**{name: getattr(self, name) for name in PROBLEM_FIELDS} | overrides))
+        options = ProblemOptions(**{name: getattr(self, name) for name in PROBLEM_FIELDS} | overrides)
+        reading = find_default_reading(options.model, options.readings)
+        problem = _build_problem(options, (reading,) if reading else ())
+        if not self.takes_default_settings or options.scenario is not None or isinstance(options.model, Model):
+            return problem  # a scenario is written for particular parameters, and an instance has its own
+        loaded = problem.calls.loaded
+        setting = find_default_setting(loaded.model, tuple(loaded.settings), problem.bounds.processes)
+        return problem if setting is None else _build_problem(options, (*loaded.check_defaults, setting))
+
+    @property
+    def takes_default_settings(self) -> bool:
+        """Whether the job searches for violations within a bound, and so needs the settings of `check_defaults`."""
+        return False
 
 
 PROBLEM_FIELDS = {field.name for field in fields(ProblemOptions)}
@@ -158,7 +171,7 @@ def build_problem(
     return ProblemOptions(**locals()).build_problem()
 
 
-def _build_problem(options: ProblemOptions) -> Problem:
+def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) -> Problem:
     from .external import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, ExternalProgram
     from .loading import load_model
     from .model_calls import ModelCalls
@@ -167,13 +180,15 @@ def _build_problem(options: ProblemOptions) -> Problem:
 
     if options.partial_sends and not options.crashes:
         raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
-    loaded = load_model(options.model, options.readings, options.settings)  # type: ignore[arg-type]  # it takes a Path
+    readings = (*options.readings, *(default.value for default in defaults if default.flag == "--reading"))
+    settings = (*options.settings, *(default.value for default in defaults if default.flag == "--set"))
+    loaded = replace(load_model(options.model, readings, settings), check_defaults=defaults)
     scenario = _load_scenario(options)
     is_faulty = any((options.duplicates, options.losses, options.crashes, options.restarts))
     properties = select_properties(options.properties, loaded.model, loaded.name, faulty=is_faulty)
     bounds = _choose_bounds(options, loaded.model, properties)
     if bounds.groups and "groups" in loaded.model.parameters() and "groups" not in loaded.settings:
-        return _build_problem(replace(options, settings=(*options.settings, f"groups={options.groups}")))
+        return _build_problem(replace(options, settings=(*options.settings, f"groups={options.groups}")), defaults)
     if isinstance(loaded.model, ExternalProgram) and loaded.model.is_maelstrom(bounds.processes):
         properties = properties if options.properties else MAELSTROM_PROPERTIES
         if options.sends is None:

@@ -220,6 +220,8 @@ class Result:
     """The order that the model enforces: "causal", or "semantic" if only dependent messages are ordered."""
     settings: tuple[str, ...] = ()
     """The parameters of the model that were set, such as K=5."""
+    check_defaults: tuple[str, ...] = ()
+    """Those of the settings and readings that precede chose, as options such as "--set K=3"."""
     program: str | None = None
     """The command of the program that was checked; None for a model."""
     digest: str | None = None
@@ -255,6 +257,11 @@ class Result:
     def warnings(self) -> list[str]:
         """The reasons why the verdict may mean less than it seems to."""
         return [*self.caveats, *(self.sending.warnings if self.sending else ())]
+
+    @property
+    def unexecuted_steps(self) -> list[str]:
+        """The labels of the steps that no explored run executed. The verdict says nothing about these steps."""
+        return [count.label for count in self.labels or () if not count.fired]
 
     @property
     def departures(self) -> list[str]:
@@ -317,6 +324,7 @@ class Result:
             program=self.program,
             readings=self.readings,
             settings=list(self.settings),
+            check_defaults=list(self.check_defaults),
             digest=self.digest,
             bounds=self.bounds.as_json(),
             channel=self.bounds.channel,
@@ -342,6 +350,7 @@ class Result:
             seconds=round(self.seconds, 3),
             peak_memory_bytes=self.peak_memory_bytes,
             labels=labels,
+            unexecuted_steps=None if labels is None else self.unexecuted_steps,
             notes=list(self.notes),
             sending=self.sending and self.sending._asdict(),
             warnings=self.warnings,

@@ -14,9 +14,10 @@ from rich.segment import Segment
 from rich.text import Text
 
 from precede.checker.core.bounds import Bounds, ReplicaBounds, describe_send_atomicity
+from precede.checker.core.check_defaults import STEP_OPTIONS
 from precede.checker.core.departures import credit_title, qualify_title, readings_suffix
 from precede.checker.core.result import Detail, LabelCount, PropertyResult, Result
-from precede.checker.support.progress import format_bytes, join_with_and
+from precede.checker.support.progress import counted, format_bytes, join_with_and
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 
@@ -171,7 +172,15 @@ def _describe_runs(result: Result) -> str:
         runs += ", assuming process symmetry"
     if result.read_states is not None:
         runs += ", assuming that the program has no state outside the variables that were read"
+    if result.check_defaults:
+        runs += f", with {' '.join(result.check_defaults)}"
     return runs
+
+
+def _unexecuted_suffix(result: Result) -> str:
+    """Return a caveat to append to a positive verdict if some labelled steps never ran, else ""."""
+    count = len(result.unexecuted_steps)
+    return f"; {counted(count, 'step')} of the model {'was' if count == 1 else 'were'} never executed" if count else ""
 
 
 def format_verdict(result: Result) -> str:
@@ -181,7 +190,8 @@ def format_verdict(result: Result) -> str:
         is_checked = any(p.name == "Convergence" for p in result.properties)
         return f"holds for all runs of {runs}{'' if is_checked else '; Convergence was not checked'}"
     if result.verdict == Verdict.HOLDS:
-        return f"holds for all runs of {runs}{unchecked_order_suffix(p.name for p in result.properties)}"
+        caveats = _unexecuted_suffix(result) + unchecked_order_suffix(p.name for p in result.properties)
+        return f"holds for all runs of {runs}{caveats}"
     if result.verdict == Verdict.VIOLATED:
         names = [p.name for p in result.properties if p.verdict == Verdict.VIOLATED]
         return f"violated: {', '.join(names)}; in runs of {runs}"
@@ -204,7 +214,7 @@ def format_completed(completed: Result) -> str:
         f"{join_with_and(group)} {plural if len(group) > 1 else singular}"
         for (singular, plural), group in names.items()
     )
-    return f"largest completed bound: {_describe_runs(completed)}; there {verdicts}"
+    return f"largest completed bound: {_describe_runs(completed)}; there {verdicts}{_unexecuted_suffix(completed)}"
 
 
 def explain_incomplete(result: Result) -> str:
@@ -301,7 +311,8 @@ def coverage_lines(result: Result) -> list[Text]:
     covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
     reduction = REDUCED_SUFFIX if result.reduced else ""
     lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s{reduction}")]
-    if unused := [count.label for count in result.labels or () if not count.fired]:
+    options = STEP_OPTIONS.get(result.model, {})
+    if unused := [f"{step} (needs {options[step]})" if step in options else step for step in result.unexecuted_steps]:
         so_far = "" if result.complete else " so far"
         lines.append(Text(f"steps of the model never executed{so_far}: {', '.join(unused)}"))
     return lines

@@ -10,8 +10,8 @@ from precede.checker.core.departures import DEPARTURES
 from precede.models.catalog import CATALOG
 
 
-def test_the_default_of_ks_lookahead_says_that_it_has_no_lookahead():
-    result = check("ks-lookahead", sends=1)
+def test_the_reading_of_ks_lookahead_without_lookahead_says_so():
+    result = check("ks-lookahead", sends=1, reading="KS-3e")
     assert "(switched off)" in str(result) and "precede check ks-lookahead --reading KS-3a" in str(result)
     assert [notice.split()[0] for notice in result.departures] == ["KS-3e", "KS-2b"]
 
@@ -23,7 +23,7 @@ def test_the_literal_reading_and_an_unchanged_algorithm_get_no_notice():
 @pytest.mark.parametrize("id", DEPARTURES)
 def test_a_departure_is_a_default_and_its_command_selects_the_literal_readings(id):
     name = next(n for n, m in CATALOG.items() if id[:-1] in m.readings() and m.readings()[id[:-1]][0].default == id[-1])
-    (notice,) = (each for each in check(name, processes=2, sends=1).departures if each.startswith(id))
+    (notice,) = (each for each in check(name, processes=2, sends=1, reading=id).departures if each.startswith(id))
     options = parse_check(shlex.split(notice.partition("precede check ")[2]))
     assert (options.model, options.readings) == (name, DEPARTURES[id].literal)
     assert notice not in check(name, processes=2, sends=1, reading=options.readings).departures

@@ -12,16 +12,23 @@ import pytest
 from precede import check
 from precede.checker.cli import run
 from precede.checker.cli.check import parse_check
+from precede.checker.core.check_defaults import STEP_OPTIONS
 from precede.models.catalog import CATALOG
 
 MAX_SIZES = {"distinct_states": 4_000_000, "transitions": 12_000_000, "local_states": 300_000}
+NOT_CAUSAL = ("null", "partisan", "abcast", "ks-lookahead")
+"""`chains-two` is not causal either, but that shows only with four processes."""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CATALOG)
 def test_the_default_check_is_small_and_has_the_listed_bound(name, capsys):
     result = check(name)
-    assert result.holds and not result.sending["stopped"], result
+    if name in NOT_CAUSAL:
+        assert (result.exit_code, result.properties["CausalOrder"].verdict) == (12, "violated")
+    else:
+        assert result.holds and not result.sending["stopped"], result
+    assert set(result.json["unexecuted_steps"] or ()) == set(STEP_OPTIONS.get(name, ()))
     assert {what: result.json[what] for what, most in MAX_SIZES.items() if (result.json[what] or 0) > most} == {}
     assert run(["list", name, "--json", "-"]) == 0
     assert json.loads(capsys.readouterr().out)["models"][0]["default_sends"] == result.bounds["sends"]

@@ -43,7 +43,7 @@ PROVED = [
     "rst", "ses", "bss", "bss-groups", "differential-clocks", "ks-differences", "prs", "kimkim", "psync",
     "ks-broadcast", "ks-hardware", "synchronous", "centralised", "mattern-fuenfrocken", "cykas", "sa", "sa-mixed",
     "serialised-multicast", "serialised-broadcast", "isolated-buffers", "hybrid-buffering", "ks", "jang", "oracle",
-    "ks-sequence", "ks-lookahead", "gk", "gk-ks", "flooding", "no-waiting", "eager-relay", "birman-joseph",
+    "ks-sequence", "gk", "gk-ks", "flooding", "no-waiting", "eager-relay", "birman-joseph",
 ]  # fmt: skip
 """The built-in models that `prove` proves correct."""
 BITS = 11

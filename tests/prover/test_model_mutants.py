@@ -126,7 +126,8 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "options"), [
     ("synchronous", {"reading": "KS-27b", "channel": "unordered"}), ("cykas", {}), ("mattern-fuenfrocken", {}),
-    ("centralised", {}), ("ks-sequence", {}), ("ks-lookahead", {}), ("ks-differences", {}), ("differential-clocks", {}),
+    ("centralised", {}), ("ks-sequence", {}), ("ks-lookahead", {"reading": "KS-3e"}), ("ks-differences", {}),
+    ("differential-clocks", {}),
 ])  # fmt: skip
 def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp_path):
     """Z3 gets each condition with the invariant conjuncts that the original's proof used for it."""

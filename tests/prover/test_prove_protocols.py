@@ -35,7 +35,7 @@ def test_a_wrong_option_is_a_usage_error(options):
 @sweep
 @pytest.mark.parametrize("words", [
     "synchronous", "synchronous reading=KS-27b channel=unordered", "cykas", "cykas reading=CY-1a channel=fifo",
-    "mattern-fuenfrocken", "ks-sequence", "ks-lookahead", "centralised", "Sequencer", "Baton",
+    "mattern-fuenfrocken", "ks-sequence", "ks-lookahead reading=KS-3e", "centralised", "Sequencer", "Baton",
     "Flag", "Counter", "Numbers", "Echo", "Optional", "Outbox", "Inbox", "Permits",
 ])  # fmt: skip
 def test_correct_protocols_are_proved_without_hints(words):

@@ -20,6 +20,7 @@ from precede.models import Model
 from precede.models.catalog import CATALOG
 from precede.models.validation import find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
+from ..check_defaults import CheckDefault
 from ..external import PROGRAM_MODEL_NAME, ExternalProgram
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
@@ -49,6 +50,8 @@ class LoadedModel:
     """The parameters that were set, name -> value."""
     labels: ModuleLabels | None = field(default=None, compare=False, repr=False)
     """The labelled statements of the model's module; None where there is no source."""
+    check_defaults: tuple[CheckDefault, ...] = field(default=(), compare=False)
+    """The readings and settings that precede chose in place of the class's defaults."""
 
 
 def load_model(

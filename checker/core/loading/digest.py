@@ -38,6 +38,7 @@ def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
         "program": loaded.model.command if isinstance(loaded.model, ExternalProgram) else None,
         "readings": loaded.readings,
         "settings": tuple(f"{name}={_format_setting(value)}" for name, value in loaded.settings.items()),
+        "check_defaults": tuple(default.option for default in loaded.check_defaults),
         "digest": model_digest(loaded.model),
         "order": "semantic" if loaded.model.semantic else "causal",
     }

@@ -86,6 +86,15 @@ def describe_problem(
     }
 
 
+def lacks_default_settings(problem: Problem, out: StoragePath) -> bool:
+    """Return whether the exploration to resume was begun without the problem's default settings, as before 0.8.0."""
+    names = [each.value.partition("=")[0] for each in problem.calls.loaded.check_defaults if each.flag == "--set"]
+    if not names or not (out / "exploration.json").is_file():
+        return False
+    stored = read_problem(out).get("settings")
+    return not isinstance(stored, dict) or stored.keys().isdisjoint(names)
+
+
 def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem, tuple[str, ...]]:
     """Return the problem with the properties of the exploration to resume, and a note if defaults are missing.
 

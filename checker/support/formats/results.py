@@ -105,6 +105,14 @@ RESULT = Format(
         ),
         "seconds": (float, "time of the search"),
         "peak_memory_bytes": (int, "peak memory of the whole process"),
+        "check_defaults": (
+            Added[list[str]],
+            'the settings and readings that precede chose so that the model\'s steps run, such as "--set K=3"',
+        ),
+        "unexecuted_steps": (
+            Added[list[str] | None],
+            "the labels of the steps that no explored run executed, or null when they were not counted",
+        ),
         "labels": (list | None, "the labelled statements of the model, or null when they were not counted"),
         "labels[].label": (str, "the label"),
         "labels[].fired": (int, "distinct calls that executed the statement, 0 where no run is found to do so"),
@@ -157,6 +165,10 @@ LIST = Format(
         "models[].parameters.*.default": (
             int | list[list[int]],
             "its value unless it is set: an integer, or sets of processes as lists",
+        ),
+        "models[].check_defaults": (
+            Added[list[str]],
+            'the options that a check adds in place of the defaults of the class, such as "--set K=3"',
         ),
         "models[].claims": (dict, "the claims of its paper that --property can check, by id"),
         "models[].claims.*": (str, "what is claimed"),

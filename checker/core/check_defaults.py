@@ -1,0 +1,84 @@
+"""The options that a check gives to a built-in model, so that the runs within the bound execute its steps.
+
+They belong to checking. The classes keep their own defaults, on which programs, stored traces and the runtime's stores
+rely, and a result or a trace records these options as if the user had given them.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from precede.models.attribute_uses import is_built_in_class
+from .problem import DEFAULT_PROCESSES
+
+if TYPE_CHECKING:
+    from precede.models import Model
+
+
+class CheckDefault(NamedTuple):
+    """The option `flag` (--set or --reading) with its `value`. `original` restores the default of the class."""
+
+    flag: str
+    value: str
+    original: str
+    reason: str
+
+    @property
+    def option(self) -> str:
+        """The option as on the command line, such as "--set K=3"."""
+        return f"{self.flag} {self.value}"
+
+    @property
+    def note(self) -> str:
+        """A sentence for the result, with the reason and the way back."""
+        return f"{self.option} is the default here, since {self.reason}; {self.flag} {self.original} checks that one"
+
+
+READINGS = {
+    "ks-lookahead": CheckDefault(
+        "--reading", "KS-3a", "KS-3e", "the reading that precede runs and simulates has no lookahead"
+    ),
+}
+"""By the name of a model: the reading without which the model lacks the step that it is named after."""
+
+SETTINGS = {
+    "SAAlgorithm": CheckDefault(
+        "--set", "K=3", "K=0", "3 processes send no extra message with the paper's smallest threshold, n + 1"
+    ),
+    "SAPhases": CheckDefault("--set", "K=2", "K=0", "4 unicasts never change the phase with the threshold n + 1"),
+}
+"""By the name of a built-in class, for its subclasses too: the setting for `DEFAULT_PROCESSES` processes."""
+
+STEP_OPTIONS = {
+    "synchronous": {"a1": "--reading KS-27b"},
+    "chains-two": {"d5": "--reading KS-23b"},
+    "centralised": {"s1": "--reading KS-29b", "c2": "--reading KS-29seqc"},
+    "mattern-fuenfrocken": {"r1": "--reading MF-2d", "r2": "--reading MF-2d"},
+    "isolated-buffers": {"i1": "--reading IB-2b", "i10": "--reading IB-2b"},
+    "psync-requests": {"a3": "--set repeats=1"},
+    "hybrid-buffering": {"c1": "--lose 1"},
+}
+"""The labelled steps that the default check of a model does not execute, each with an option under which it runs.
+They belong to another reading, or are retransmissions, with which the default bound has too many states."""
+
+
+def find_default_reading(model: object, chosen: Sequence[str]) -> CheckDefault | None:
+    """Return the reading to add for a built-in model that is given by name; None if `chosen` settles that step."""
+    default = READINGS.get(model) if isinstance(model, str) else None
+    if default is None or any(text.upper()[:-1] == default.value[:-1] for text in chosen):
+        return None
+    return default
+
+
+def find_default_setting(model: Model, chosen: Sequence[str], processes: int) -> CheckDefault | None:
+    """Return the setting to add for a model; None if `chosen` has that parameter, or the class has its own value."""
+    cls = type(model)
+    bases = (base.__name__ for base in cls.__mro__ if is_built_in_class(base))
+    default = next((SETTINGS[name] for name in bases if name in SETTINGS), None)
+    if default is None or processes != DEFAULT_PROCESSES:
+        return None
+    name, _, original = default.original.partition("=")
+    is_open = name in inspect.signature(cls).parameters and name in cls.parameters() and name not in chosen
+    return default if is_open and str(getattr(model, name)) == original else None
