@@ -22,6 +22,7 @@ from precede.checker.core.problem import (
     DEFAULT_SENDS,
     DEFAULT_STARVATION_SENDS,
     DEFAULT_STEPS,
+    LARGER_DEFAULT_PROCESSES,
     MAX_STEPS,
     MAX_Z3_PROCESSES,
     SMALLER_DEFAULT_SENDS,
@@ -363,7 +364,9 @@ class CheckOptions(LimitOptions, ProblemOptions):
         # Delivery stands in for the model's own claims, which could raise the default number of processes.
         properties = ("Delivery",) if mode is Mode.SILENCE else self.properties
         sends = default_sends if self.sends is None else self.fixed_sends
-        problem = super().build_problem(**{"model": model, "sends": sends, "properties": properties} | overrides)
+        processes = LARGER_DEFAULT_PROCESSES.get(str(model)) if self.smaller_default_sends else self.processes
+        chosen = {"model": model, "processes": processes, "sends": sends, "properties": properties}
+        problem = super().build_problem(**chosen | overrides)
         if mode is Mode.EXPLORE:
             # Not in __post_init__: a program may turn out to be a replica, which has other rules.
             if self.search == "random":

@@ -22,9 +22,11 @@ TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
 """The default bound for TotalOrder. Unless senders address themselves, two senders share two receivers only among 4."""
 SMALLER_DEFAULT_SENDS = {
     "birman-joseph-stable": 2, "mostefaoui-raynal": 3, "flooding": 3, "no-waiting": 3, "eager-relay": 3,
-    "majority-echo": 3,
+    "majority-echo": 3, "chains-two": 3,
 }  # fmt: skip
 """The default of `check` for the built-in models that would not finish `DEFAULT_SENDS` in a minute on two cores."""
+LARGER_DEFAULT_PROCESSES = {"chains-two": 4}
+"""The number of processes that goes with such a default, where the model's violation of causal order needs more."""
 AUTO_SECONDS = 60
 """The time limit of `--sends auto` if no limit is given."""
 DEFAULT_RUNS = 10_000

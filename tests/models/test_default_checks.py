@@ -16,8 +16,7 @@ from precede.checker.core.check_defaults import STEP_OPTIONS
 from precede.models.catalog import CATALOG
 
 MAX_SIZES = {"distinct_states": 4_000_000, "transitions": 12_000_000, "local_states": 300_000}
-NOT_CAUSAL = ("null", "partisan", "abcast", "ks-lookahead")
-"""`chains-two` is not causal either, but that shows only with four processes."""
+NOT_CAUSAL = ("null", "partisan", "abcast", "chains-two", "ks-lookahead")
 
 
 @pytest.mark.slow
@@ -47,6 +46,11 @@ def test_the_default_check_is_small_and_has_the_listed_bound(name, capsys):
 )
 def test_a_smaller_default_applies_unless_an_option_sets_the_bound(arguments, sends):
     assert parse_check(arguments.split()).build_problem().bounds.sends == sends
+
+
+def test_chains_two_gets_the_four_processes_that_its_violation_needs():
+    bounds = [parse_check(["chains-two", *more]).build_problem().bounds for more in ([], ["--sends", "3"])]
+    assert [(each.processes, each.sends) for each in bounds] == [(4, 3), (3, 3)]
 
 
 def test_the_output_names_a_smaller_default():
