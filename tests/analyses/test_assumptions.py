@@ -85,6 +85,7 @@ def test_models_made_for_unordered_channels_hold_on_every_channel(stored):
         if model.channel == "unordered"
     }
     assert channels.pop("null") == channels.pop("abcast") == channels.pop("partisan") == {"violated"}
+    assert channels.pop("ks-lookahead") == {"violated", "holds"}  # with FIFO channels, its violation takes 4 sends
     assert channels.pop("birman-joseph-stable") == {"incomplete"}
     assert set(map(frozenset, channels.values())) == {frozenset({"holds"})}
 
