@@ -35,7 +35,9 @@ _ERROR_NAME = re.compile(
     r"|stacktrace|traceback|thrown|throwable"
 )
 _LEVEL_NAME = re.compile(r"(?:log)?(?:level|lvl|severity)(?:name|text|no|number)?")
-_SUCCESS_NAMES = ("ok", "success", "successful", "succeeded", "issuccess")
+_SUCCESS_NAMES = ("ok", "success", "successful", "succeeded", "issuccess", "processed", "handled", "acked")
+_OUTCOME_NAME = re.compile(r".*(?:status|outcome|result)(?:code)?|lasterror|msg|message")
+_GIVING_UP = re.compile(r"dlq|dead.?letter.*|.*time.?d?.?out|requeue.*|abort.*|unknown|4\d\d")
 _NO_ERROR = ("false", "0", "0.0", "none", "null", "nil", "<nil>", "no", "-", "n/a", "nan", "undefined", "ok", "[]")
 _EMPTY_OBJECT = re.compile(r'\{(?:\s*+"[^"]*+": ?(?:null|""|false|0),?)*+\}')
 _ERROR_LEVELS = ("error", "err", "severe", "fatal", "ftl", "critical", "crit", "alert", "emerg", "emergency", "panic")
@@ -84,6 +86,12 @@ def is_success_field(name: str) -> bool:
     return _split_name(name)[-1] in _SUCCESS_NAMES
 
 
+def may_report_failures(name: str, values: Iterable[str]) -> bool:
+    """Return whether a field such as `status_code`, `last_error` or a logger's text seems to tell of a failure."""
+    is_named = _OUTCOME_NAME.fullmatch(_split_name(name)[-1])
+    return bool(is_named) and any(read_outcome(name, value) for value in values)
+
+
 def holds_levels(name: str, values: Iterable[str]) -> bool:
     """Return whether all values are log levels. A `severity` of "high" or a `level` of 37 is part of the data."""
     return all(_read_level(name, value.strip().lower()) is not None for value in values)
@@ -100,12 +108,14 @@ def read_outcome(name: str, value: str) -> Outcome:
     word = value.lower()
     if is_level_field(name) and (outcome := _read_level(name, word)) is not None:
         return outcome
-    if is_error_field(name):
+    if is_error_field(name) or _split_name(name)[-1] == "lasterror":
         is_failed = not (word in _NO_ERROR or _EMPTY_OBJECT.fullmatch(word))
     else:
         negations = ("false", "0", "no") if is_success_field(name) else ("false",)  # `status=0` is a success
         is_failed = word in (*FAILURE_WORDS, *negations) or bool(re.fullmatch(r"5\d\d", word))  # as in HTTP
-        if not is_failed and (says_failure(value) or word == "unknown"):  # "retrying", but also "ok_after_retry"
+        if not is_failed and (
+            says_failure(value) or _GIVING_UP.fullmatch(word[:200])
+        ):  # "retrying", but also "ok_after_retry"
             return Outcome.UNCLEAR
     return Outcome.FAILURE if is_failed else Outcome.SUCCESS
 

@@ -32,6 +32,7 @@ from .failure_fields import (
     is_error_field,
     is_level_field,
     is_success_field,
+    may_report_failures,
     read_outcome,
 )
 from .message_fields import find_message_id, sort_content
@@ -492,7 +493,9 @@ class _SequenceSample(_Sample):
         outcomes = [name for name in statuses if holds_outcomes(self._distinct_values(name))]
         rare = [name for name in RARE_FIELDS if name not in self.values and name not in (self.key or ())]
         self.fields["status"] = list(dict.fromkeys([*outcomes, *errors, *levels, *rare]))
-        self.fields["possible_status"] = [name for name in statuses if name not in outcomes]
+        others = [name for name in free if may_report_failures(name, self._distinct_values(name))]
+        possible = dict.fromkeys([*statuses, *others])
+        self.fields["possible_status"] = [name for name in possible if name not in self.fields["status"]]
 
     def _choose_identity(self, position: str) -> None:
         """Choose the id, the content and the details of a message (see `message_fields`)."""

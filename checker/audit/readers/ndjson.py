@@ -12,11 +12,13 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 from pyarrow import json as arrow_json
 
 from .encodings import split_block
 from .fields import FieldLayout
 from .line_formats import parse_json_line, read_entries
+from .message_fields import IDENTITY_MEANINGS
 from .records import build_events_table, normalise_table
 
 MAX_BRACKETS = 900
@@ -34,7 +36,8 @@ def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, def
 
 def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tuple[pa.Table, Any] | None:
     """Return a table of the fields and the line number of each row, or None if Arrow rejects the block."""
-    if layout.is_wrapped or any("." in name or not name.isprintable() for name in layout.names):
+    paths = _find_paths(layout)
+    if layout.is_wrapped or paths is None:
         return None
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
     lengths = np.diff(ends, prepend=-1) - 1
@@ -42,7 +45,7 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
         if data.count(b"[", end - length, end) + data.count(b"{", end - length, end) > MAX_BRACKETS:
             return None
     numbers = first_line + np.flatnonzero(lengths > 1)
-    schema = pa.schema([(name, _arrow_type(name, layout)) for name in layout.names])
+    schema = pa.schema(_nest_fields([(path, _arrow_type(name, layout)) for name, path in paths.items()]))
     try:
         table = arrow_json.read_json(
             io.BytesIO(data),
@@ -52,7 +55,42 @@ def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tupl
         table.validate(full=True)
     except pa.ArrowException:
         return None
-    return (table, numbers) if table.num_rows == len(numbers) else None
+    if table.num_rows != len(numbers):
+        return None
+    columns = {
+        name: pc.struct_field(table[outer], inner) if inner else table[outer] for name, (outer, *inner) in paths.items()
+    }
+    return pa.table(columns), numbers
+
+
+def _find_paths(layout: FieldLayout) -> dict[str, list[str]] | None:
+    """Return the keys that lead to each field; None if only the parser of single lines is sure to find all fields.
+
+    A name with dots may be nested, be spelled so, or lie in a string. The first lines settle that for the fields that
+    only describe a record for --sequence.
+    """
+    describing = (*IDENTITY_MEANINGS, "status", "possible_status") if layout.has_sequence else ()
+    essential = {name for meaning, names in layout.fields.items() if meaning not in describing for name in names}
+    names, paths = layout.names, {}
+    for name in names:
+        parts = name.split(".")
+        outer = [".".join(parts[:length]) for length in range(1, len(parts))]
+        is_nested = all(isinstance(layout.examples.get(one), dict) and one not in names for one in outer)
+        is_spelled = not any(one in layout.examples for one in outer)
+        if not name.isprintable() or (outer and name in essential) or not (is_nested or is_spelled):
+            return None
+        paths[name] = parts if is_nested else [name]
+    return paths
+
+
+def _nest_fields(fields: list[tuple[list[str], pa.DataType]]) -> list[tuple[str, pa.DataType]]:
+    """Return the names and types of an object with fields of these types at these paths."""
+    inner: dict[str, list[tuple[list[str], pa.DataType]]] = {}
+    for (first, *rest), kind in fields:
+        if rest:
+            inner.setdefault(first, []).append((rest, kind))
+    objects = [(name, pa.struct(_nest_fields(parts))) for name, parts in inner.items()]
+    return [*((path[0], kind) for path, kind in fields if len(path) == 1), *objects]
 
 
 def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
