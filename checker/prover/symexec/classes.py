@@ -19,7 +19,7 @@ from abc import ABC, ABCMeta
 from collections.abc import Mapping, Sequence
 from enum import Enum, EnumType, IntEnum, StrEnum
 from functools import cache
-from types import FunctionType, MemberDescriptorType, SimpleNamespace
+from types import CodeType, FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, Generic, Protocol, cast
 
 from precede.models import Model
@@ -98,7 +98,7 @@ def is_generated(kind: type, name: str) -> bool:
         return False
     if name == "__repr__" and any(function.__globals__ is vars(module) for module in (dataclasses, reprlib)):
         function = getattr(function, "__wrapped__", function)  # the guard against recursion
-    code = function.__code__
+    code: CodeType = function.__code__
     if name == "__new__":  # `namedtuple` compiles it from a string
         return function.__globals__.get("_tuple_new") is tuple.__new__ and code.co_filename == "<string>"
     # Other methods are defined in one of these two modules, or compiled by `dataclass` in `__create_fn__`.

@@ -147,6 +147,10 @@ class Operators:
         """Return the value with an identity for each new object in it."""
         raise NotImplementedError
 
+    def resolve(self, value: Value) -> Value:
+        """Return the value with the current contents of its objects."""
+        raise NotImplementedError
+
     def require(self, condition: Term, text: str) -> None:
         """Record the condition as a proof obligation, unless it is valid under the path condition."""
         formula = smt.implies(self.path, condition)
