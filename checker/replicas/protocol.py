@@ -11,12 +11,13 @@ from typing import Any, NamedTuple
 from precede.checker.core.bounds import MAX_FAULTS, MAX_OPERATIONS, MAX_SENDS, REPLICA_CHANNELS
 from precede.checker.core.external import excerpt
 from precede.checker.programs.protocol import LOGGING_ADVICE, MAX_ITEMS, MalformedReply, require_short
+from precede.checker.support.errors import SpecificationError
 
 RELOAD_LINE = b'{"type":"reload"}'
 REPLY_FIELDS = ("view", "update", "skip", "packets", "state", "error", "refused")
 INIT_FIELDS = (
     "operations", "more_operations", "groups", "snapshots", "batches", "differences", "reload", "sync", "channel",
-    "sends", "jumps", "idempotent", "runs",
+    "sends", "jumps", "idempotent", "runs", "misspelt",
 )  # fmt: skip
 START_MILLISECONDS = 1_800_000_000_000
 """What the clock of a replica shows at `init`, as in `programs.injected`."""
@@ -125,7 +126,10 @@ def parse_reply(line: bytes) -> Reply:
 
 
 def parse_interface(line: bytes) -> Interface:
-    """Parse the declarations in a reply to `init`. Raises `ProtocolViolation`."""
+    """Parse the declarations in a reply to `init`.
+
+    Raises `ProtocolViolation`, or SpecificationError if the runner reports a misspelt member of the class.
+    """
     fields = _parse_object(line)
 
     def refuse(advice: str) -> MalformedReply:
@@ -137,6 +141,11 @@ def parse_interface(line: bytes) -> Interface:
             raise refuse(f'"{field}" must list at most {MAX_OPERATIONS} names, such as ["set", "delete"]')
         return tuple(dict.fromkeys(items))
 
+    match names("misspelt", fields.get("misspelt")):
+        case (name, meant):
+            raise SpecificationError(
+                f"the replica's {name} is never used: did you mean {meant}? If not, begin its name with an underscore"
+            )
     plain, more, snapshots, batches, differences = (
         names(field, fields.get(field))
         for field in ("operations", "more_operations", "snapshots", "batches", "differences")
@@ -156,6 +165,8 @@ def parse_interface(line: bytes) -> Interface:
         raise refuse(f'"channel" must be one of {", ".join(REPLICA_CHANNELS)}')
     if sends is not None and (type(sends) is not int or not 1 <= sends <= MAX_SENDS):
         raise refuse(f'"sends" must be a number from 1 to {MAX_SENDS}')
+    if fields.get("idempotent") not in (None, True, False):
+        raise refuse('"idempotent" must be true or false')
     reload, sync, idempotent, runs = (bool(fields.get(field)) for field in ("reload", "sync", "idempotent", "runs"))
     return Interface(
         operations,

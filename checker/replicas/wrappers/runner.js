@@ -81,6 +81,24 @@ function isRefusal(Replica, error) {
   return [Replica.refusals ?? []].flat().some(matches);
 }
 
+// Finds a member that the class never reads, and that is one slip away from a part of the interface which it lacks.
+function findMisspelt(Replica, operations) {
+  const classes = [];
+  for (let one = Replica; one.prototype && one !== Object; one = Object.getPrototypeOf(one)) classes.push(one);
+  const used = new Set([...operations, ...classes.join().match(/(?<=\.)[\w$]+/g) ?? []]);
+  const letters = (name) => [...name.toLowerCase().replaceAll("_", "")];
+  // Two words are one slip apart if they are equal after at most one letter is taken from each.
+  const shortened = (name) => [...letters(name), ""].map((_, i) => letters(name).filter((_, k) => k !== i).join(""));
+  const isNear = (a, b) => shortened(a).some((word) => shortened(b).includes(word));
+  const hasSameLetters = (a, b) => String(letters(a).sort()) === String(letters(b).sort());
+  const pair = (names, known, owner, test) =>
+    names.filter((name) => !used.has(name) && !name.startsWith("_"))
+      .flatMap((name) => known.filter((meant) => !(meant in owner) && test(name, meant)).map((meant) => [name, meant]));
+  const attributes = "moreOperations groups snapshots batches differences refusals idempotent channel sends jumps".split(" ");
+  const methods = classes.flatMap((one) => Object.getOwnPropertyNames(one.prototype));
+  return pair(classes.flatMap(Object.keys), attributes, Replica, isNear)[0] ?? pair(methods, ["reload", "sync"], Replica.prototype, hasSameLetters)[0];
+}
+
 // One instance of the class, which answers the inputs of the protocol.
 class Server {
   constructor(Replica, { me, processes }) {
@@ -100,6 +118,7 @@ class Server {
     reply.more_operations = Replica.moreOperations;
     const missing = [...reply.operations, ...(reply.more_operations ?? []), "receive", "view"].find((name) => !this.has(name));
     if (missing) throw new TypeError(`${Replica.name} has no method ${missing}`);
+    reply.misspelt = findMisspelt(Replica, [...reply.operations, ...(reply.more_operations ?? [])]);
     return reply;
   }
   async act(input) {

@@ -149,6 +149,34 @@ def count_arguments(function):
     return None if any(one.kind == one.VAR_POSITIONAL for one in parameters) else len(parameters)
 
 
+def list_unused(replica_class, operations):
+    """Return the public members of a class that are no operations, and that none of its methods mentions, by name."""
+    members = {name: value for base in reversed(replica_class.__mro__) for name, value in vars(base).items()}
+    values = [value for base in replica_class.__mro__ for value in vars(base).values()]
+    functions = (inspect.unwrap(getattr(value, "fget", value)) for value in values if hasattr(value, "__get__"))
+    codes, used = [function.__code__ for function in functions if inspect.isfunction(function)], set(operations)
+    while codes:
+        code = codes.pop()
+        used.update(code.co_names)
+        codes += filter(inspect.iscode, code.co_consts)
+    return {name: value for name, value in members.items() if name not in used and not name.startswith("_")}
+
+
+def find_misspelt(replica_class, unused):
+    """Return a name in `unused` that is one slip away from a part of the interface which the class lacks, and that."""
+    attributes = "more_operations groups snapshots batches differences refusals idempotent channel sends jumps"
+    for name, value in unused.items():
+        is_method = hasattr(value, "__get__")
+        for meant in ("reload", "sync") if is_method else attributes.split():
+            written, right = name.lower().replace("_", ""), meant.replace("_", "")
+            # Two words are one slip apart if they are equal after at most one letter is taken from each.
+            shortened = [{word[:i] + word[i + 1 :] for i in range(len(word) + 1)} for word in (written, right)]
+            is_near = sorted(written) == sorted(right) if is_method else shortened[0] & shortened[1]
+            if is_near and not hasattr(replica_class, meant):
+                return [name, meant]
+    return None
+
+
 class Server:
     """Answers the inputs of the protocol with an instance of a replica class."""
 
@@ -181,9 +209,15 @@ class Server:
         for name in (*reply["operations"], *reply["more_operations"], "receive", "view"):
             if not callable(getattr(replica, name, None)):
                 raise TypeError(f"{replica_class.__name__} has no method {name}")
+        unused = list_unused(replica_class, (*reply["operations"], *reply["more_operations"]))
         for name, kind in (("channel", str), ("sends", int), ("jumps", int), ("idempotent", bool)):
-            if isinstance(getattr(replica_class, name, None), kind):
-                reply[name] = getattr(replica_class, name)
+            value = getattr(replica_class, name, None)
+            if isinstance(value, kind):
+                reply[name] = value
+            elif name in unused and value is not None and not callable(value):
+                reply[name] = value if isinstance(value, int) else repr(value)  # precede says what is wrong with it
+        if misspelt := find_misspelt(replica_class, unused):
+            reply["misspelt"] = misspelt
         if isinstance(getattr(replica_class, "groups", None), (list, tuple)):
             reply["groups"] = [list_names(group) for group in replica_class.groups]
         self.offers = {name: callable(getattr(replica, name, None)) for name in ("reload", "sync")}
