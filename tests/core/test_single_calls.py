@@ -379,7 +379,10 @@ def test_no_call_of_a_copy_of_ks_needs_a_repetition(tmp_path: Path, monkeypatch:
 def test_a_copy_has_the_results_of_the_built_in_model(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(model_calls, "FULLY_CHECKED_CALLS", 3)
     sends = 1 if name in ("abcast", "birman-joseph-stable", "lamport") else 2
-    mine, theirs = (check(model, sends=sends, engine="states") for model in (copy_of(name, tmp_path), name))
+    options = {"sends": sends, "engine": "states", "property": CATALOG[name].claims}
+    theirs = check(name, **options)
+    readings = [id + letter for id, letter in theirs.json["readings"].items()]
+    mine = check(copy_of(name, tmp_path), set=theirs.json["settings"], reading=readings, **options)
     assert (mine.verdict, mine.distinct_states, mine.labels) == (theirs.verdict, theirs.distinct_states, theirs.labels)
 
 
