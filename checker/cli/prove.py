@@ -29,8 +29,8 @@ prove_options = apply_options(
     declared_option(ProveOptions, "crashes", is_flag=False, flag_value=1, show_default=False),
     declared_option(ProveOptions, "partial_sends"),
     run_options,
-    option_in(Section.LIMITS, "--condition-limit", type=Seconds(), default=30.0, show_default=True, metavar="SECONDS",
-              help="For claims: the time limit for each verification condition and seed; then it is open."),
+    option_in(Section.LIMITS, "--condition-limit", type=Seconds(), metavar="SECONDS",
+              help="For claims: leave a verification condition open after this time with one seed."),
     option_in(Section.OUTPUT, "--traces", "folder", type=click.Path(path_type=Path), metavar="FOLDER",
               help="For claims: write each counterexample into this folder, as the trace ID.json."),
     click.option("--formulas", is_flag=True,
@@ -42,7 +42,7 @@ prove_options = apply_options(
 @click.command()
 @prove_options
 def prove(
-    ids: tuple[str, ...], seeds: int, condition_limit: float, folder: Path | None, formulas: bool,
+    ids: tuple[str, ...], seeds: int, condition_limit: float | None, folder: Path | None, formulas: bool,
     smt2: str | None, json_target: str | None, trace_target: str | None, **model_values: Any,
 ) -> int:  # fmt: skip
     """Prove an algorithm, or claims of the papers, for any number of processes and messages.
@@ -51,11 +51,12 @@ def prove(
     code 0), violated (11, 12 or 13), open (3), or unsupported Python code (150).
 
     CLAIM is an id such as C-KS-T4, whose proof comes with precede. All claims are decided when nothing is named. The
-    exit code is 0 when none is open, and 3 when one is or Ctrl-C ended the work.
+    exit code is 0 when none is open, and 3 when one is, or when Ctrl-C or --time-limit ended the work.
     """
     if not any(map(_is_model_name, ids)):
+        time_limit = model_values.pop("time_limit")
         reject_options("a model, such as rst or my_algorithm.py:Mine", "trace_target", "open", *model_values)
-        return _prove_claims(ids, seeds, condition_limit, folder, formulas, smt2, json_target)
+        return _prove_claims(ids, seeds, condition_limit, time_limit, folder, formulas, smt2, json_target)
     if len(ids) > 1:
         raise UsageError(f"{' '.join(ids)}: name one model, or any number of claims")
     reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "folder", "formulas")
@@ -85,8 +86,8 @@ def _is_model_name(name: str) -> bool:
 
 
 def _prove_claims(
-    ids: tuple[str, ...], seeds: int, condition_limit: float, folder: Path | None, formulas: bool, smt2: str | None,
-    json_target: str | None,
+    ids: tuple[str, ...], seeds: int, condition_limit: float | None, time_limit: float | None, folder: Path | None,
+    formulas: bool, smt2: str | None, json_target: str | None,
 ) -> int:  # fmt: skip
     probe_targets(json_target)
     probe_folder(folder, "--traces", "trace.json")
@@ -97,7 +98,9 @@ def _prove_claims(
     export = None if smt2 is None else prepare_folder(smt2)
     try:
         with ProgressLine() as progress:
-            proofs.run(condition_limit, progress.update, folder, lambda words: parse_check(words).build_problem())
+            proofs.run(
+                condition_limit, progress.update, folder, lambda words: parse_check(words).build_problem(), time_limit
+            )
     finally:  # an error does not lose the claims that are decided
         report(proofs, None, json_target)
     if export is not None:

@@ -384,11 +384,9 @@ def require_claims(ids: tuple[str, ...]) -> None:
 
 def get_shared_prover(context: TaskContext) -> Prover:
     """Return the session's prover, which proves shared lemmas only once."""
-    from precede.proofs.framework.conditions import TIMEOUT_SECONDS
     from precede.proofs.framework.prover import Prover
 
-    # Z3's limit is in wall time, so allow enough that a busy machine does not change a verdict.
-    new = Prover(range(context.seeds), seconds=4 * TIMEOUT_SECONDS, on_condition=context.show_text)
+    new = Prover(range(context.seeds), on_condition=context.show_text)
     prover: Prover = context.caches.setdefault("prover", new)
     return prover
 

@@ -4,6 +4,8 @@ claim is a statement of a paper, with an id such as KS-33; `precede.proofs.catal
 from __future__ import annotations
 
 import inspect
+import math
+import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -21,6 +23,7 @@ from precede.proofs import catalog
 from precede.proofs.catalog import NOT_MECHANISED, by_id
 from precede.proofs.framework.pasts import Pasts, some_pasts
 from precede.proofs.framework.prover import Proof, Prover
+from precede.proofs.framework.solver import DeadlineExceeded
 from precede.proofs.framework.steps import ALL_STEPS
 from precede.proofs.framework.theorem import Theorem
 from .refutations import build_refutation_trace, find_stored_trace
@@ -49,14 +52,20 @@ class ClaimProofs(JobResult):
         self._seeds, self._formulas, self._in_detail = seeds, formulas, bool(ids) or formulas
         self._proofs: list[Proof] = []
         self._counterexamples: dict[str, Path] = {}
-        self._interrupted = False
+        self._stopped = ""  # why the work ended early
 
-    def run(self, seconds: float, on_text: Callable[[str], None], folder: Path | None, parse: ParseProblem) -> None:
-        """Decide the claims until Ctrl-C, with `seconds` for each verification condition and seed.
+    def run(
+        self, seconds: float | None, on_text: Callable[[str], None], folder: Path | None, parse: ParseProblem,
+        time_limit: float | None = None,
+    ) -> None:  # fmt: skip
+        """Decide the claims until Ctrl-C, or for `time_limit` seconds.
 
+        `seconds` limits each verification condition and seed. Without these two limits, the clock decides nothing.
         The counterexample to a refuted claim is written into `folder`; without one, the packaged trace is named.
         """
-        self._prover = Prover(range(self._seeds), seconds, on_text)
+        self._prover = Prover(range(self._seeds), math.inf if seconds is None else seconds, on_text)
+        if time_limit is not None:
+            self._prover.deadline = time.monotonic() + time_limit
         try:
             for claim in self._claims:
                 self._proofs.append(self._prover.prove(claim))
@@ -65,17 +74,19 @@ class ClaimProofs(JobResult):
                     if file is not None:
                         self._counterexamples[claim.id] = file
         except KeyboardInterrupt:
-            self._interrupted = True
+            self._stopped = "interrupted"
+        except DeadlineExceeded:
+            self._stopped = "stopped by the time limit"
 
     def save_conditions(self, folder: Path) -> int:
-        """Write the verification conditions as SMT-LIB files and return their number; none after Ctrl-C."""
-        return len(write_queries(() if self._interrupted else claim_queries(self._prover.decided), folder))
+        """Write the verification conditions as SMT-LIB files and return their number; none if the work was stopped."""
+        return len(write_queries(() if self._stopped else claim_queries(self._prover.decided), folder))
 
     @property
     def exit_code(self) -> int:
-        """3 if a claim is open or Ctrl-C ended the work, else 0."""
+        """3 if a claim is open, or if Ctrl-C or the time limit ended the work, else 0."""
         is_open = any(proof.verdict == Verdict.OPEN for proof in self._proofs)
-        return INCOMPLETE if self._interrupted or is_open else HOLDS
+        return INCOMPLETE if self._stopped or is_open else HOLDS
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the table of verdicts, the outline of each named proof, and the notes."""
@@ -87,8 +98,8 @@ class ClaimProofs(JobResult):
         for proof in self._proofs if self._in_detail else ():
             yield "\n".join(describe_claim(proof.theorem, self._formulas)) + "\n"
         yield from self._notes()
-        if self._interrupted:
-            yield f"incomplete: interrupted; {len(self._proofs)} of {len(self._claims)} claims were decided"
+        if self._stopped:
+            yield f"incomplete: {self._stopped}; {len(self._proofs)} of {len(self._claims)} claims were decided"
 
     def _notes(self) -> Iterator[str]:
         """Yield each refuted claim with its repair and counterexample, the open conditions, and the assumptions."""

@@ -7,6 +7,7 @@ Many theorems rest on the same inductive invariant; the cache lets them share it
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -15,7 +16,7 @@ from typing import Any
 import z3
 
 from .conditions import SEEDS, TIMEOUT_SECONDS, Condition, ConditionResult, decide, find_model
-from .solver import defer_signals
+from .solver import DeadlineExceeded, defer_signals
 from .steps import ALL_STEPS
 from .theorem import Induction, Theorem
 
@@ -39,11 +40,16 @@ class Proof:
 
 @dataclass
 class Prover:
-    """Proves theorems with these seeds. It calls `on_condition` with each condition's name before deciding it."""
+    """Proves theorems with these seeds. It calls `on_condition` with each condition's name before deciding it.
+
+    By default only Z3's resource limits apply. A condition is also open after `seconds` with one seed, and `prove`
+    raises DeadlineExceeded after the `deadline`, a `time.monotonic()` value.
+    """
 
     seeds: Sequence[int] = SEEDS
     seconds: float = TIMEOUT_SECONDS
     on_condition: Callable[[str], None] = lambda name: None
+    deadline: float = math.inf
     decided: list[tuple[Condition, str]] = field(default_factory=list, init=False)
     """Each condition decided so far, with its verdict, which is open unless all seeds agree."""
     _inductions: dict[str, list[Condition]] = field(default_factory=dict)
@@ -93,8 +99,11 @@ class Prover:
         """Return the condition's result for each seed. The cache identifies conditions by name."""
         if condition.name not in self._results:
             self.on_condition(condition.name)
-            self._results[condition.name] = tuple(decide(condition, seed, self.seconds) for seed in self.seeds)
-            verdicts = {answer.verdict for answer in self._results[condition.name]}
+            results = tuple(decide(condition, seed, self._seconds_left()) for seed in self.seeds)
+            verdicts = {answer.verdict for answer in results}
+            if "open" in verdicts:
+                self._check_deadline()
+            self._results[condition.name] = results
             self.decided.append((condition, verdicts.pop() if len(verdicts) == 1 else "open"))
         return self._results[condition.name]
 
@@ -102,6 +111,18 @@ class Prover:
         """Return whether a non-vacuity check passes: its formulas are satisfiable, so the hypotheses can hold."""
         if name not in self._is_satisfiable:
             self.on_condition(name)
-            found = find_model(formulas, self.seeds[0], self.seconds)
+            found = find_model(formulas, self.seeds[0], self._seconds_left())
+            if found is None:
+                self._check_deadline()
             self._is_satisfiable[name] = found is not None
         return self._is_satisfiable[name]
+
+    def _seconds_left(self) -> float:
+        """Return the time limit for the next query."""
+        self._check_deadline()
+        return min(self.seconds, self.deadline - time.monotonic())
+
+    def _check_deadline(self) -> None:
+        """Raise DeadlineExceeded if less time is left than Z3's timer can resolve."""
+        if self.deadline - time.monotonic() < 0.002:
+            raise DeadlineExceeded("timeout")

@@ -44,13 +44,11 @@ class Induction(Generic[State]):
 
     def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
         """Return all verification conditions, for the algorithm with the enabled `steps`."""
-        given = tuple(formula for _, formula in self.given)
-        conditions = [
-            Condition(f"{self.name}: initially, {name}", (*given, self.initial(self.state)), formula)
-            for name, formula in self.invariant(self.state)
-        ]
+        given, invariant = tuple(formula for _, formula in self.given), self.invariant(self.state)
+        initially = (*given, self.initial(self.state))
+        conditions = [Condition(f"{self.name}: initially, {name}", initially, formula) for name, formula in invariant]
         for action in self.actions(self.state, steps):
-            hypotheses = (*self.hypotheses, action.guard)
+            hypotheses = (*given, *(formula for _, formula in invariant), action.guard)
             for name, formula in self.lemmas(self.state, action):
                 conditions.append(Condition(f"{self.name}: before {action.name}, {name}", hypotheses, formula))
                 hypotheses = (*hypotheses, formula)
@@ -62,8 +60,9 @@ class Induction(Generic[State]):
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Return a non-vacuity check per action: its guard must be satisfiable with the invariant."""
+        hypotheses = self.hypotheses
         return [
-            (f"{self.name}: {action.name} is possible", (*self.hypotheses, action.guard))
+            (f"{self.name}: {action.name} is possible", (*hypotheses, action.guard))
             for action in self.actions(self.state, ALL_STEPS)
         ]
 

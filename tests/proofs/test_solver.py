@@ -121,16 +121,16 @@ def test_an_undecided_condition_leaves_its_theorem_open():
 
 
 @pytest.mark.parametrize(("failures", "verdict"), [(2, "proved"), (3, "open")])
-def test_a_query_that_times_out_is_started_again_twice(monkeypatch, failures, verdict):
+def test_a_query_that_exceeds_its_resource_limit_is_started_again_twice(monkeypatch, failures, verdict):
     solvers = []
 
-    def time_out_at_first(solver):
+    def give_up_at_first(solver, deadline):
         solvers.append(solver)
         if len(solvers) <= failures:
-            raise Undecided("timeout")
+            raise Undecided("max. resource limit exceeded")
         return has_model(solver)
 
-    monkeypatch.setattr("precede.proofs.framework.conditions.has_model", time_out_at_first)
+    monkeypatch.setattr("precede.proofs.framework.conditions.has_model", give_up_at_first)
     x = z3.Int("x")
     assert decide(Condition("", (x > 1,), x > 0)).verdict == verdict
     assert len(solvers) == 3
@@ -179,3 +179,11 @@ def test_ctrl_c_ends_the_proofs_and_keeps_what_was_decided(monkeypatch, capsys, 
     monkeypatch.setattr("precede.checker.prover.claim_proofs.by_id", lambda ids: (easy, hard))
     assert run(["prove", "--json", "-"]) == 3
     assert [claim["id"] for claim in json.loads(capsys.readouterr().out)["claims"]] == ["C-EASY"]
+
+
+@pytest.mark.parametrize(("option", "verdicts"), [("--time-limit", []), ("--condition-limit", ["open"])])
+def test_the_user_s_time_limits_end_a_proof(monkeypatch, capsys, option, verdicts):
+    hard = Theorem("C-HARD", "", "pigeons do not fit", conditions=lambda steps: [HARD_CONDITION])
+    monkeypatch.setattr("precede.checker.prover.claim_proofs.by_id", lambda ids: (hard,))
+    assert run(["prove", option, "0.1", "--seeds", "1", "--json", "-"]) == 3
+    assert [claim["verdict"] for claim in json.loads(capsys.readouterr().out)["claims"]] == verdicts

@@ -18,8 +18,11 @@ from precede.proofs.framework.conditions import Condition, decide, find_model
 from precede.proofs.framework.pasts import some_pasts
 from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.theorem import Induction, Theorem
-from tests.common.support.finite_counterexamples import has_counterexample
+from tests.common.support.finite_counterexamples import ATTEMPTS, has_counterexample
 from tests.common.support.mutated_modules import Mutant, full_name, install_mutant
+
+Part = Callable[[Steps], Iterable[Condition]]
+"""Builds the conditions of an induction, or a theorem's own, for the enabled steps."""
 
 
 @dataclass(frozen=True)
@@ -79,10 +82,27 @@ def is_mutant_refuted(mutant: Mutant) -> bool:
     return has_counterexample(_changed(before, after.values()))
 
 
-def is_omission_refuted(claim: Theorem, label: str) -> bool:
+def is_omission_refuted(claim: Theorem, label: str, attempts: Iterable[tuple[int, int]] = ATTEMPTS) -> bool:
     """Return whether a verification condition has a counterexample once the algorithm omits this step."""
-    before = {one.name: one for one in claim.all_conditions()}
-    return has_counterexample(_changed(before, claim.all_conditions(Steps(frozenset({label})))))
+    # The last induction is usually the algorithm's; earlier ones are about all runs.
+    parts = [*(one.conditions for one in reversed(claim.rests_on)), claim.conditions]
+    return any(_is_part_refuted(part, label, attempt) for attempt in attempts for part in parts)
+
+
+@cache
+def _is_part_refuted(part: Part, label: str, attempt: tuple[int, int]) -> bool:
+    """Claims that rest on the same induction share this result."""
+    return has_counterexample(_changed_by_omission(part, label), [attempt])
+
+
+@cache
+def _changed_by_omission(part: Part, label: str) -> list[Condition]:
+    return _changed(_original_conditions(part), part(Steps(frozenset({label}))))
+
+
+@cache
+def _original_conditions(part: Part) -> dict[str, Condition]:
+    return {one.name: one for one in part(ALL_STEPS)}
 
 
 def _changed(before: dict[str, Condition], after: Iterable[Condition]) -> list[Condition]:

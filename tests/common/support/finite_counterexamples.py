@@ -1,6 +1,6 @@
 """Searches for a counterexample to verification conditions of the manual proofs among a few processes and messages.
 
-On a false condition with quantifiers Z3 usually runs until its time limit. Here each uninterpreted sort becomes an
+On a false condition with quantifiers Z3 usually runs until its resource limit. Here each uninterpreted sort becomes an
 enumeration, and its quantifiers are expanded. Integers stay unbounded, so a model is a real counterexample.
 """
 
@@ -21,8 +21,8 @@ SET_SORTS = ("Messages", "Copies")
 """The sorts whose elements are sets (in the proof module `histories`). They need an element for each subset."""
 MAX_INSTANCES = 300
 """A quantifier with more instances is left to Z3."""
-_expanded: dict[tuple[int, int], tuple[z3.ExprRef, z3.ExprRef]] = {}
-"""By formula id and size: the formula, which keeps its id alive, and its expansion."""
+_expanded: dict[tuple[int, int, int], tuple[z3.ExprRef, z3.ExprRef]] = {}
+"""By formula id, size and depth: the formula, which keeps its id alive, and its expansion."""
 
 
 def has_counterexample(conditions: Iterable[Condition], attempts: Iterable[tuple[int, int]] = ATTEMPTS) -> bool:
@@ -49,31 +49,34 @@ def _has_model(formulas: Iterable[z3.BoolRef], size: int, resource_limit: int) -
     text = re.sub(r"\(declare-fun (\w+)!\d+ \(\) \1\)", "", printer.sexpr())
     solver = z3.SimpleSolver(ctx=z3.Context())
     solver.from_string(re.sub(r"\(declare-sort (\w+) 0\)", enumeration, text))
-    solver.set(rlimit=resource_limit, timeout=120_000, ematching=False)
+    solver.set(rlimit=resource_limit, ematching=False)
     return solver.check() == z3.sat
 
 
-def _expand(formula: z3.ExprRef, size: int) -> z3.ExprRef:
-    """Return a formula that is equivalent if each uninterpreted sort S has just the elements S!0, S!1, ..."""
-    if (key := (formula.get_id(), size)) not in _expanded:
+def _expand(formula: z3.ExprRef, size: int, depth: int = 0) -> z3.ExprRef:
+    """Return a formula that is equivalent if each uninterpreted sort S has just the elements S!0, S!1, ...
+
+    `depth` counts the enclosing quantifiers. It makes the names of bound variables unique, and the same in every run.
+    """
+    if (key := (formula.get_id(), size, depth)) not in _expanded:
         found = formula
         if z3.is_quantifier(formula):
-            found = _expand_quantifier(formula, size)
-        elif changed := [(one, new) for one in formula.children() if not (new := _expand(one, size)).eq(one)]:
+            found = _expand_quantifier(formula, size, depth)
+        elif changed := [(one, new) for one in formula.children() if not (new := _expand(one, size, depth)).eq(one)]:
             found = z3.substitute(formula, *changed)
         _expanded[key] = formula, found
     return _expanded[key][1]
 
 
-def _expand_quantifier(formula: z3.QuantifierRef, size: int) -> z3.BoolRef:
+def _expand_quantifier(formula: z3.QuantifierRef, size: int, depth: int) -> z3.BoolRef:
     """Replace a quantifier over finite sorts by the conjunction or disjunction of its instances."""
-    variables = [z3.FreshConst(formula.var_sort(k), "bound") for k in range(formula.num_vars())]
+    variables = [z3.Const(f"bound!{depth}!{k}", formula.var_sort(k)) for k in range(formula.num_vars())]
     finite = [(one, _elements(one.sort().name(), size)) for one in variables if not z3.is_int(one)]
     integers = [one for one in variables if z3.is_int(one)]
     if prod(len(names) for _, names in finite) > MAX_INSTANCES:
         return formula
     join, bind = (z3.And, z3.ForAll) if formula.is_forall() else (z3.Or, z3.Exists)
-    body = _expand(z3.substitute_vars(formula.body(), *reversed(variables)), size)
+    body = _expand(z3.substitute_vars(formula.body(), *reversed(variables)), size, depth + 1)
     for one, names in finite:
         body = join([z3.substitute(body, (one, z3.Const(name, one.sort()))) for name in names])
     if not integers:
