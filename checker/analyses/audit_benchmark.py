@@ -18,13 +18,13 @@ from typing import TYPE_CHECKING, Any
 
 import psutil
 
-from precede.checker.audit.handler_order import OrderRules
+from precede.checker.audit.handlers.handler_order import OrderRules
 from precede.checker.audit.on_spark.cluster import Cluster
 from precede.checker.audit.on_spark.job import LOCAL_SETTINGS, SPARK_SETTINGS
+from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.runner import AuditRequest, run_audit
 from precede.checker.audit.sequences.rules import REGRESSION, SequenceRules
 from precede.checker.audit.sequences.runner import audit_sequences
-from precede.checker.audit.sources import ReadOptions
 from precede.checker.spark.session import spark_session
 from .audit_workloads import KEY_ATTRIBUTE, ROWS_PER_KEY, write_offsets, write_spans
 

@@ -18,7 +18,7 @@ from precede.checker.support.verdicts import Verdict, worst_exit_code
 
 if TYPE_CHECKING:
     from precede.checker.analyses.live.group import GroupRun
-    from precede.checker.audit.report import AuditResult
+    from precede.checker.audit.output.report import AuditResult
     from precede.checker.core.trace import Trace
 
 MAX_SECONDS = 10.0

@@ -35,10 +35,10 @@ if TYPE_CHECKING:
     from pyspark.sql import DataFrame as SparkFrame
     from pyspark.sql import SparkSession
 
-    from precede.checker.audit.handler_order import OrderRules
-    from precede.checker.audit.report import AuditResult
+    from precede.checker.audit.handlers.handler_order import OrderRules
+    from precede.checker.audit.output.report import AuditResult
+    from precede.checker.audit.readers.sources import ReadOptions
     from precede.checker.audit.sequences.rules import SequenceRules
-    from precede.checker.audit.sources import ReadOptions
 
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry", "Jaeger", "Zipkin"]
 Attempt = Literal["first", "last", "successful"]
@@ -224,8 +224,8 @@ class AuditOptions(SparkOptions):
         from precede.checker.audit.readers.fields import FIELD_NAMES
         from precede.checker.audit.readers.sequence_fields import list_record_marks
         from precede.checker.audit.readers.shiviz import GROUP_FIELDS, resolve_parser
+        from precede.checker.audit.readers.sources import ReadOptions
         from precede.checker.audit.readers.vocabulary import Vocabulary
-        from precede.checker.audit.sources import ReadOptions
         from precede.checker.audit.tables import KIND_NAMES
 
         words: dict[str, int] = {}
@@ -254,7 +254,7 @@ class AuditOptions(SparkOptions):
 
     def build_rules(self) -> OrderRules:
         """Return what must be in order. --field key=NAME means the same as --key NAME."""
-        from precede.checker.audit.handler_order import OrderRules
+        from precede.checker.audit.handlers.handler_order import OrderRules
 
         named = [pair.removeprefix("key=") for pair in self.fields if pair.startswith("key=")]
         return OrderRules(self.key or next(iter(named), None) or None, self.attempt, float(self.skew), self.order)
@@ -293,13 +293,13 @@ def run_audit(
 
     The result has up to `runs` traces of violations; with `html`, all that the page shows.
     """
-    from precede.checker.audit.conformance import ModelChoice
     from precede.checker.audit.on_spark.cluster import Cluster
-    from precede.checker.audit.report import AuditResult
+    from precede.checker.audit.output.report import AuditResult
+    from precede.checker.audit.readers.sources import locate_logs
+    from precede.checker.audit.replay.conformance import ModelChoice
     from precede.checker.audit.runner import MAX_TRACES, AuditRequest, run_audit
     from precede.checker.audit.sequences.report import SequenceResult
     from precede.checker.audit.sequences.runner import audit_sequences
-    from precede.checker.audit.sources import locate_logs
     from precede.checker.spark.storage import parse_storage_path
 
     if options.follow:
@@ -326,9 +326,9 @@ def run_audit(
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
-    from precede.checker.audit.report import AuditResult
+    from precede.checker.audit.follow.stream import follow, stream_file, stream_stdin
+    from precede.checker.audit.output.report import AuditResult
     from precede.checker.audit.sequences.monitor import follow_sequences
-    from precede.checker.audit.stream import follow, stream_file, stream_stdin
     from precede.checker.core.trace.values import printable
 
     lines: deque[str] = deque(maxlen=MAX_FOLLOWED_LINES)

@@ -14,14 +14,14 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
-from .conformance import ModelChoice, check_conformance
-from .diagrams import draw_diagrams
-from .documents import DocumentBuilder
-from .evidence import Evidence, hides_pairs
-from .execution_analysis import analyse_execution
-from .handler_order import OrderRules
+from .handlers.handler_order import OrderRules
+from .order.evidence import Evidence, hides_pairs
+from .order.execution_analysis import analyse_execution
+from .output.diagrams import draw_diagrams
+from .output.documents import DocumentBuilder
+from .output.shiviz_export import format_shiviz_log
 from .readers.vocabulary import Vocabulary
-from .shiviz_export import format_shiviz_log
+from .replay.conformance import ModelChoice, check_conformance
 
 LONG_LOG_EVENTS = 100_000
 """Above this number of events, the compiled algorithms compute the costs instead of the Python models."""

@@ -20,19 +20,19 @@ from precede.checker.core.loading.digest import model_digest
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.verdicts import Verdict
-from .conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
-from .documents import NOTHING_COMPARED
-from .evidence import Evidence
 from .execution_audit import LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
-from .handler_order import OrderRules
-from .message_ids import replace_column
+from .handlers.handler_order import OrderRules
+from .matching.message_ids import replace_column
 from .on_spark.cluster import Cluster
+from .order.evidence import Evidence
+from .output.documents import NOTHING_COMPARED
+from .output.report import build_json_report, format_key_doubt, format_location, severity
+from .output.store import AuditStore
 from .problem_codes import PROBLEM_CODES
-from .read_stats import ONE_PROCESS_HINT, STATS_COLUMNS, LogSurvey, suggest_sequence
 from .readers.detection import CLOCKS, SHIVIZ, SPANS
-from .report import build_json_report, format_key_doubt, format_location, severity
-from .sources import Log, ReadOptions, detect_logs, read_all, read_spans
-from .store import AuditStore
+from .readers.read_stats import ONE_PROCESS_HINT, STATS_COLUMNS, LogSurvey, suggest_sequence
+from .readers.sources import Log, ReadOptions, detect_logs, read_all, read_spans
+from .replay.conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
 from .tables import IGNORED, shorten
 
 if TYPE_CHECKING:

@@ -67,7 +67,7 @@ def list_workloads() -> Iterator[Callable[[], None]]:
     yield exercise_reduction
     yield exercise_symmetry_sampling
     yield exercise_spark_tasks
-    yield exercise_streaks
+    yield exercise_ordered_runs
     yield exercise_digest_hash
     yield exercise_page_touching
     yield partial(run_command, "check null --sends 4 --engine states --property Delivery")  # with large levels
@@ -130,16 +130,16 @@ def exercise_reduction() -> None:
     list_exits(numbers, numbers, numbers, np.zeros(0, np.uint8), numbers, numbers)  # only programs need it
 
 
-def exercise_streaks() -> None:
+def exercise_ordered_runs() -> None:
     """Call the kernel that only the audit of a large execution on Spark needs."""
     import pyarrow as pa
 
-    from precede.checker.audit.execution_analysis import analyse_execution
-    from precede.checker.audit.streaks import STREAK
+    from precede.checker.audit.handlers.ordered_runs import ORDERED_RUN
+    from precede.checker.audit.order.execution_analysis import analyse_execution
     from precede.checker.audit.tables import EVENTS, SEND
 
     events = pa.Table.from_pylist([{"process": "a", "kind": SEND, "message": "m1", "file": 0, "line": 1}], EVENTS)
-    analyse_execution("sample", events.append_column(STREAK, pa.nulls(1, pa.int64())))
+    analyse_execution("sample", events.append_column(ORDERED_RUN, pa.nulls(1, pa.int64())))
 
 
 def exercise_symmetry_sampling() -> None:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from precede.checker.api.simulation import simulate
     from precede.checker.api.sql_query import query
     from precede.checker.api.tlc_check import tlc
-    from precede.checker.audit.report import AuditResult
+    from precede.checker.audit.output.report import AuditResult
     from precede.checker.core.bounds import Bounds
     from precede.checker.core.trace import read_trace
     from precede.checker.simulation.local_runs import SimulationResult
@@ -62,7 +62,7 @@ __all__ = [
 ]
 
 _MODULES = {
-    "AuditResult": "audit.report",
+    "AuditResult": "audit.output.report",
     "Bounds": "core.bounds",
     "Checked": "api.results",
     "CrossCheck": "analyses.cross_check",

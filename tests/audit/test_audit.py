@@ -19,7 +19,7 @@ from pyarrow import parquet
 from precede import audit
 from precede.checker.audit import log_generator, runner
 from precede.checker.audit.readers.shiviz import KNOWN_PARSERS
-from precede.checker.audit.sources import ReadOptions
+from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent
@@ -221,7 +221,7 @@ def test_the_expression_in_the_first_line_of_a_log_is_used(capsys, tmp_path):
 
 
 def test_every_problem_that_can_be_reported_is_in_the_help(capsys):
-    from precede.checker.audit.execution_analysis import PROBLEM_CODES
+    from precede.checker.audit.order.execution_analysis import PROBLEM_CODES
 
     run(["audit", "--help"])
     printed = capsys.readouterr().out

@@ -8,7 +8,7 @@ import json
 import pyarrow as pa
 import pytest
 
-from precede.checker.audit.execution_analysis import analyse_execution
+from precede.checker.audit.order.execution_analysis import analyse_execution
 from precede.checker.audit.tables import DELIVER, SEND, events_from_columns
 from tests.common.oracles.audit_reference import Reference, random_run
 

@@ -8,9 +8,9 @@ counts the deliveries that an algorithm would delay, and a copy is a message on 
 import pytest
 
 import precede
-from precede.checker.audit import costs
-from precede.checker.audit.costs import compute_costs_compiled
-from precede.checker.audit.execution_analysis import analyse_execution
+from precede.checker.audit.order.execution_analysis import analyse_execution
+from precede.checker.audit.replay import costs
+from precede.checker.audit.replay.costs import compute_costs_compiled
 from tests.common.oracles.audit_reference import Reference, random_run, to_event_table
 
 
@@ -45,8 +45,8 @@ def test_the_python_models_give_way_when_many_packets_are_held(tmp_path, monkeyp
     lines = [f"a sends m{i} to b\n" for i in range(12)] + [f"b delivers m{11 - i} from a\n" for i in range(12)]
     (log := tmp_path / "log").write_text("".join(lines))
     by_models = precede.audit(log).as_json()["executions"][0]["control_information"]
-    monkeypatch.setattr("precede.checker.audit.costs.MAX_MODEL_RETRIES", 20)
-    monkeypatch.setattr("precede.checker.audit.costs._deliver_ready", limit_held(costs._deliver_ready, 7))
+    monkeypatch.setattr("precede.checker.audit.replay.costs.MAX_MODEL_RETRIES", 20)
+    monkeypatch.setattr("precede.checker.audit.replay.costs._deliver_ready", limit_held(costs._deliver_ready, 7))
     assert precede.audit(log).as_json()["executions"][0]["control_information"] == by_models
 
 

@@ -14,14 +14,14 @@ from pyarrow import parquet
 
 import precede
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_spans
+from precede.checker.audit.handlers.ordered_runs import ORDERED_RUN
 from precede.checker.audit.on_spark import job, key_windows, numbering, reading, span_groups, splits
 from precede.checker.audit.on_spark.frames import Caches
-from precede.checker.audit.streaks import STREAK
 from precede.checker.audit.tables import DELIVER, EVENTS, OTHER, RECEIVE, SEND
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from tests.common.fixtures.random_logs import random_spans, with_wrong_clocks
 from tests.common.oracles.keyed_reference import random_keyed_run, to_ndjson
-from tests.common.oracles.streak_reference import list_streaks
+from tests.common.oracles.ordered_run_reference import list_ordered_runs
 from tests.common.support.audit_comparison import assert_same
 
 pytestmark = pytest.mark.external
@@ -81,7 +81,7 @@ def test_causality_through_another_key_is_kept(spark, tmp_path, numbered):
     assert numbered == [set(numbering.COLUMNS)]
 
 
-def test_the_windows_give_the_streaks_of_the_oracle(spark):
+def test_the_windows_give_the_ordered_runs_of_the_oracle(spark):
     rng = random.Random(0)
 
     def sometimes(value):
@@ -97,11 +97,13 @@ def test_the_windows_give_the_streaks_of_the_oracle(spark):
     table = pa.Table.from_pylist(rows, EVENTS)
     events = spark.createDataFrame(table.append_column("serial", pa.array(range(len(rows)))))
     with Caches() as caches:
-        streaks = key_windows.mark_streaks(events, caches).toArrow().sort_by("serial")[STREAK].to_pylist()
-    expected = list_streaks(table.to_pylist(), lambda row: (row["process"][:4], row["kind"]))
-    assert [one is None for one in streaks] == [one is None for one in expected]
-    assert len(set(zip(streaks, expected, strict=True))) == len(set(streaks)) == len(set(expected)) > 14
-    assert 300 < len(rows) - streaks.count(None) < 1500
+        ordered_runs = (
+            key_windows.mark_ordered_runs(events, caches).toArrow().sort_by("serial")[ORDERED_RUN].to_pylist()
+        )
+    expected = list_ordered_runs(table.to_pylist(), lambda row: (row["process"][:4], row["kind"]))
+    assert [one is None for one in ordered_runs] == [one is None for one in expected]
+    assert len(set(zip(ordered_runs, expected, strict=True))) == len(set(ordered_runs)) == len(set(expected)) > 14
+    assert 300 < len(rows) - ordered_runs.count(None) < 1500
 
 
 def test_random_runs_with_wrong_clocks(spark, tmp_path):

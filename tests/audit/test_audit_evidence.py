@@ -9,8 +9,8 @@ from pyarrow import parquet
 
 import precede
 from precede.checker.api.log_audit import AuditOptions
-from precede.checker.audit import stream
-from precede.checker.audit.evidence import CAUSES
+from precede.checker.audit.follow import stream
+from precede.checker.audit.order.evidence import CAUSES
 from precede.checker.audit.tables import PARTS
 from precede.checker.spark.session import spark_session
 from precede.checker.support.formats.audit import AUDIT

@@ -9,9 +9,9 @@ import sys
 
 import pytest
 
-from precede.checker.audit.monitor import Event, Monitor
-from precede.checker.audit.sources import ReadOptions
-from precede.checker.audit.stream import follow, stream_file
+from precede.checker.audit.follow.monitor import Event, Monitor
+from precede.checker.audit.follow.stream import follow, stream_file
+from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.tables import DELIVER, KIND_NAMES, SEND
 from tests.common.fixtures.audit_formats import LINE_WRITERS
 from tests.common.fixtures.audit_logs import TRIANGLE, write_log

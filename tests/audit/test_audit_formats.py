@@ -16,9 +16,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from precede.checker.audit import runner
+from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.readers.times import parse_times
 from precede.checker.audit.readers.vocabulary import Vocabulary
-from precede.checker.audit.sources import ReadOptions
 from precede.checker.audit.tables import DELIVER, OTHER, RECEIVE, SEND
 from precede.checker.cli import run
 from precede.checker.support.errors import EnvironmentProblem

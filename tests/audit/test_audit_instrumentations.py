@@ -13,7 +13,7 @@ import pytest
 from pyarrow import parquet
 
 import precede
-from precede.checker.audit.message_ids import replace_column
+from precede.checker.audit.matching.message_ids import replace_column
 from precede.checker.audit.readers import encodings, json_documents
 from precede.checker.audit.readers.span_assembly import assemble_events
 from precede.checker.audit.readers.span_files import read_span_file

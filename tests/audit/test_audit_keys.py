@@ -7,9 +7,9 @@ import pandas as pd
 import pytest
 
 import precede
-from precede.checker.audit.handler_order import OrderRules
-from precede.checker.audit.sources import ReadOptions
-from precede.checker.audit.stream import follow
+from precede.checker.audit.follow.stream import follow
+from precede.checker.audit.handlers.handler_order import OrderRules
+from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures.audit_logs import write_log
@@ -205,14 +205,14 @@ def test_following_counts_each_delivery_once_while_the_window_moves():
 
 
 def test_following_withdraws_a_violation_that_later_lines_overturn(monkeypatch):
-    monkeypatch.setattr("precede.checker.audit.window.IDLE_FACTOR", 0)
+    monkeypatch.setattr("precede.checker.audit.follow.window.IDLE_FACTOR", 0)
     log = events(SENDS + "c consume a; c consume b; c consume a; c consume b")
     code, printed = follow_keys(log, size=20, attempt="last")
     assert (code, [line.split(": ")[1] for line in printed[:-1]]) == (0, ["violation", "withdrawn"])
 
 
 def test_following_keeps_a_violation_whose_sends_leave_the_window(monkeypatch):
-    monkeypatch.setattr("precede.checker.audit.window.IDLE_FACTOR", 0)
+    monkeypatch.setattr("precede.checker.audit.follow.window.IDLE_FACTOR", 0)
     others = [f"s send {n}x key=j; c consume {n}x key=j" for n in range(10)]
     log = events(";".join(["s send a; s send b", *others[:4], "c consume b; c consume a", *others[4:]]))
     assert follow_keys(log, 3, 20)[0] == 12

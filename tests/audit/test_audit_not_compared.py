@@ -30,7 +30,7 @@ def audit_both_ways(monkeypatch):
 
     def audit(log, **options):
         lines = log.read_bytes().splitlines(keepends=True)
-        monkeypatch.setattr("precede.checker.audit.stream.stream_file", lambda path: iter(lines))
+        monkeypatch.setattr("precede.checker.audit.follow.stream.stream_file", lambda path: iter(lines))
         report = precede.audit(log, **options).as_json()
         assert precede.audit(log, follow=True, **options).exit_code == report["exit_code"], report["answer"]
         return report

@@ -13,8 +13,8 @@ import pytest
 
 from precede.checker.audit import log_generator, runner
 from precede.checker.audit.on_spark import executions, splits
+from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.runner import AuditRequest
-from precede.checker.audit.sources import ReadOptions
 from precede.checker.cli import run
 from precede.checker.support.errors import EnvironmentProblem
 

@@ -10,7 +10,7 @@ import random
 
 import pytest
 
-from precede.checker.audit.execution_analysis import analyse_execution
+from precede.checker.audit.order.execution_analysis import analyse_execution
 from tests.common.oracles.audit_reference import Reference, random_run, to_event_table
 
 SEEDS = range(400)

@@ -26,7 +26,7 @@ def write_csv(folder, text, name="x.csv"):
 def follow(monkeypatch, log, **options):
     """Follow a file that ends, and return the result."""
     lines = log.read_bytes().splitlines(keepends=True)
-    monkeypatch.setattr("precede.checker.audit.stream.stream_file", lambda path: iter(lines))
+    monkeypatch.setattr("precede.checker.audit.follow.stream.stream_file", lambda path: iter(lines))
     return precede.audit(log, follow=True, **options)
 
 

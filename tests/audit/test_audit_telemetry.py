@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import precede
-from precede.checker.audit.sources import ReadOptions
-from precede.checker.audit.stream import follow
+from precede.checker.audit.follow.stream import follow
+from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.cli import run
 from tests.common.fixtures.audit_logs import run_audit, write_log
 from tests.common.fixtures.audit_spans import B_THEN_A, CREATED, ORDERED_PAIR, A, B, span

@@ -9,7 +9,7 @@ from precede.checker.spark.configuration import DEFAULT_MEMORY
 from precede.checker.spark.session import check_options, describe_cluster
 from precede.checker.support.errors import UsageError
 from ..readers.detection import SPANS
-from ..sources import Log
+from ..readers.sources import Log
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession

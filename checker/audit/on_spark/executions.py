@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Any
 import pyarrow as pa
 
 from ..execution_audit import LONG_LOG_EVENTS, AuditOptions, audit
-from ..streaks import STREAK
+from ..handlers.ordered_runs import ORDERED_RUN
 from ..tables import EVENTS, PARTS
 from .frames import Caches, collect_rows, create_frame, map_events, split_by
-from .key_windows import mark_streaks
+from .key_windows import mark_ordered_runs
 from .numbering import Numbering, StandIns, is_large
 from .reading import Context
 
@@ -49,7 +49,7 @@ def audit_executions(
         with Caches() as caches:
             batch = _select_executions(events, names)
             if options.rules.key and is_large(max(counts[name] for name in names)):
-                batch = mark_streaks(batch, caches)
+                batch = mark_ordered_runs(batch, caches)
             rows = _audit_with_names(context, batch, tasks, numbering, options)
         yield [{name: row[name] for name in PARTS.names} for row in sorted(rows, key=lambda row: row["execution"])]
         finished += len(names)
@@ -112,6 +112,6 @@ def _audit_batch(
 
     # The analysis puts the events of spans in their `sequence`. Spark can do that on disk, and without a second copy.
     order = ("execution", F.asc_nulls_last("sequence"), "file", "line", "serial")
-    columns = [*EVENTS.names, STREAK] if STREAK in events.columns else EVENTS.names
+    columns = [*EVENTS.names, ORDERED_RUN] if ORDERED_RUN in events.columns else EVENTS.names
     ordered = events.repartition(tasks, "execution").sortWithinPartitions(*order).select(*columns)
     return collect_rows(map_events(ordered, audit_each, RESULTS))

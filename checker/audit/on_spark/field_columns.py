@@ -19,7 +19,7 @@ from ..readers.csv_tables import CsvHeader
 from ..readers.detection import CSV, NDJSON, PARQUET
 from ..readers.encodings import STATUS_LINE
 from ..readers.records import MAX_DEPTH
-from ..sources import Log
+from ..readers.sources import Log
 from . import spark_readers
 from .frames import quote
 from .reading import Context

@@ -12,10 +12,10 @@ from precede.checker.spark.connect import is_connect
 from precede.checker.spark.session import dataframe_session
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from ..execution_audit import AuditOptions
-from ..read_stats import LogSurvey
 from ..readers.detection import SPANS
+from ..readers.read_stats import LogSurvey
+from ..readers.sources import ReadOptions
 from ..sequences.rules import SequenceCounts, SequenceRules
-from ..sources import ReadOptions
 from ..tables import IGNORED
 from .cluster import Cluster
 from .executions import audit_executions

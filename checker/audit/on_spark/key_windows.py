@@ -2,9 +2,9 @@
 
 A join gives each delivery the time and the key of its send. A window then goes through the deliveries of one consumer
 and key. A delivery passes if its handler starts after all earlier ones have ended, and its message was sent later than
-theirs. Those that pass form a *streak*. A key that lies within one streak is in order, provided that the times agree
-with causality. The task that follows causality checks that proviso, and compares only the remaining keys (see
-`audit.streaks`).
+theirs. Those that pass form an *ordered run*. A key that lies within one run is in order, provided that the times
+agree with causality. The task that follows causality checks that proviso, and compares only the remaining keys (see
+`audit.handlers.ordered_runs`).
 
 Spark sorts a key on disk if need be, so a very frequent one costs time but no memory.
 """
@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..consumers import REPLICA_SUFFIX
-from ..streaks import STREAK
+from ..handlers.consumers import REPLICA_SUFFIX
+from ..handlers.ordered_runs import ORDERED_RUN
 from ..tables import DELIVER, RECEIVE, SEND
 from .frames import Caches, collect_rows
 
@@ -25,19 +25,19 @@ MESSAGE = ["execution", "message"]
 """The columns that identify a message."""
 
 
-def mark_streaks(events: DataFrame, caches: Caches) -> DataFrame:
-    """Add the column `STREAK` to some `EVENTS`: a hash of key and consumer, or null for an event outside any streak.
+def mark_ordered_runs(events: DataFrame, caches: Caches) -> DataFrame:
+    """Add the column `ORDERED_RUN` to some `EVENTS`: a hash of key and consumer, or null outside any run.
 
-    If a delivery fails the check, no delivery of its message is in a streak.
+    If a delivery fails the check, no delivery of its message is in an ordered run.
     """
     from pyspark.sql import functions as F
 
     exceptions = caches.keep(_check_keys(events))
     collect_rows(exceptions.groupBy().count())  # if Spark knows that they are few, it does not shuffle the events
     key = F.coalesce("key_of_send", "key")
-    is_in_streak = _is_delivery() & key.isNotNull() & ~F.col("has_failed").eqNullSafe(True)
-    streak = F.when(is_in_streak, F.xxhash64(key, *_guess_consumer()))
-    return events.join(exceptions, MESSAGE, "left").select(*events.columns, streak.alias(STREAK))
+    is_in_ordered_run = _is_delivery() & key.isNotNull() & ~F.col("has_failed").eqNullSafe(True)
+    ordered_run = F.when(is_in_ordered_run, F.xxhash64(key, *_guess_consumer()))
+    return events.join(exceptions, MESSAGE, "left").select(*events.columns, ordered_run.alias(ORDERED_RUN))
 
 
 def _check_keys(events: DataFrame) -> DataFrame:

@@ -19,7 +19,7 @@ from ..readers import ndjson, parquet_logs
 from ..readers.detection import CSV, JSON, NDJSON, SHIVIZ, TRACE
 from ..readers.encodings import Line, split_block
 from ..readers.records import build_events_table
-from ..sources import Log, ReadOptions, no_logs_error, read_log, skip_if_unreadable
+from ..readers.sources import Log, ReadOptions, no_logs_error, read_log, skip_if_unreadable
 from ..tables import EVENTS
 from . import spark_readers, splits
 from .frames import Caches, collect_rows, create_frame, is_empty, map_tables, run_tasks

@@ -19,13 +19,13 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from precede.checker.spark.session import collect_as_arrow
-from ..read_stats import LogSurvey, ReadStats
 from ..readers.fields import FieldLayout, is_partition
 from ..readers.message_fields import IDENTITY_MEANINGS
+from ..readers.read_stats import LogSurvey, ReadStats
 from ..readers.records import normalise_table
+from ..readers.sources import Log
 from ..sequences.records import list_delivering_processes, select_records
 from ..sequences.rules import SequenceRules
-from ..sources import Log
 from .field_columns import JSON_SURPRISE, Fields, read_fields
 from .frames import create_frame, format_type
 from .reading import Context

@@ -18,13 +18,13 @@ import pyarrow as pa
 
 from precede.checker.support.errors import EnvironmentProblem
 from ..readers.detection import SPANS, LogFormat
+from ..readers.sources import Log, name_span_execution, skip_if_unreadable
 from ..readers.span_assembly import DRAFTS, assemble_events
 from ..readers.span_files import NO_SPANS
 from ..readers.span_graph import SpanGraph
 from ..readers.span_positions import build_position_events
 from ..readers.span_survey import SpanFacts, SpanSurvey
 from ..readers.spans import SpanEvents
-from ..sources import Log, name_span_execution, skip_if_unreadable
 from ..tables import BROKEN, EVENTS
 from .frames import Caches, collect_rows, create_frame, format_type, is_empty, map_events, map_tables, split_by
 from .numbering import Numbering

@@ -13,13 +13,13 @@ import pyarrow as pa
 from ..readers import json_documents, parquet_logs, span_files
 from ..readers.encodings import Line
 from ..readers.records import Skipped
+from ..readers.sources import Log
 from ..readers.span_conventions import ATTRIBUTES, Attributes, clean_text
 from ..readers.span_formats import Span
 from ..readers.span_graph import SpanGraph, shorten_trace_id
 from ..readers.span_messages import counts_within_topic
 from ..readers.span_rows import find_span_columns
 from ..readers.span_survey import SpanFacts, SpanSurvey
-from ..sources import Log
 from .splits import take_batches
 
 SPAN_ROWS = pa.schema(

@@ -17,7 +17,7 @@ from precede.checker.spark.session import GLOB_CHARACTERS
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import detect_encoding
 from ..readers import encodings, parquet_logs
-from ..sources import Log
+from ..readers.sources import Log
 from .frames import Caches, collect_rows, create_frame, format_schema, quote
 from .splits import can_cut_at_lines
 

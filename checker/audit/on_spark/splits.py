@@ -19,7 +19,7 @@ from precede.checker.support.files import CP1252_FALLBACK
 from ..readers import encodings, parquet_logs
 from ..readers.detection import CLOCKS, CSV
 from ..readers.encodings import Line
-from ..sources import Log
+from ..readers.sources import Log
 
 SPLIT_BYTES = 32 * 2**20
 BATCH_ITEMS = 20_000

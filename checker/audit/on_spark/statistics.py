@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
 
-from ..read_stats import MAX_LISTED_LINES, MAX_WORDS, LineTally, ReadStats
-from ..sources import Log
+from ..readers.read_stats import MAX_LISTED_LINES, MAX_WORDS, LineTally, ReadStats
+from ..readers.sources import Log
 from ..tables import EVENTS
 from .frames import collect_rows, create_frame, join_on
 

@@ -12,8 +12,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from ..execution import Array, dictionary_encode
-from ..message_ids import replace_column
-from ..ordered_pairs import combine
+from ..handlers.ordered_pairs import combine
+from ..matching.message_ids import replace_column
 from ..tables import DELIVER
 from .instrumentations import Extent
 

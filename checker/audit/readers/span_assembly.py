@@ -13,8 +13,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from ..execution import Array, dictionary_encode
-from ..message_ids import replace_column
-from ..ordered_pairs import combine
+from ..handlers.ordered_pairs import combine
+from ..matching.message_ids import replace_column
 from ..tables import BROKEN, DELIVER, EVENTS, IGNORED, OTHER, RECEIVE, SEND, UNHANDLED
 from .fields import Record
 from .handler_ends import bound_handler_ends

@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 
 from precede.checker.support.errors import UsageError
 from ..execution import Array, dictionary_encode
-from ..ordered_pairs import combine
+from ..handlers.ordered_pairs import combine
 from ..tables import shorten
 from .positions import rank_positions
 from .rules import (

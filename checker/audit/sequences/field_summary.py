@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ..read_stats import ReadStats
 from ..readers.detection import SPANS, ReadOptions
 from ..readers.failure_fields import is_error_field, is_level_field
+from ..readers.read_stats import ReadStats
 from ..readers.sequence_fields import find_finer_position
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from ..read_stats import ReadStats
 from ..readers.detection import SPANS
+from ..readers.read_stats import ReadStats
 from ..readers.sequence_fields import is_offset
-from ..sources import Log
+from ..readers.sources import Log
 from ..tables import shorten
 from .rules import SequenceRules
 

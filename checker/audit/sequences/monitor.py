@@ -15,7 +15,7 @@ import pyarrow as pa
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.verdicts import verdict_exit_code
-from ..read_stats import ReadStats
+from ..follow.stream import decode_lines, parse_lines
 from ..readers.detection import (
     NDJSON,
     SAMPLE_LINES,
@@ -27,9 +27,9 @@ from ..readers.detection import (
 )
 from ..readers.encodings import Line
 from ..readers.fields import FieldLayout, unknown_field_error
+from ..readers.read_stats import ReadStats
 from ..readers.records import build_events_table
-from ..sources import Log
-from ..stream import decode_lines, parse_lines
+from ..readers.sources import Log
 from .check import build_finding, check_records, gaps_error
 from .field_summary import describe_fields
 from .mixed_logs import list_stream_fields

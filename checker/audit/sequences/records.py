@@ -9,8 +9,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from ..consumers import strip_replica
 from ..execution import Array, dictionary_encode
+from ..handlers.consumers import strip_replica
 from ..readers.detection import SPANS, LogFormat, ReadOptions
 from ..readers.records import join_with_slash
 from ..readers.sequence_fields import is_consumer_group, is_record_timestamp

@@ -14,8 +14,8 @@ from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.formats.audit import SEQUENCE_AUDIT
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
+from ..output.report import MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..readers.sequence_fields import is_counter, is_log_position
-from ..report import MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..tables import list_some, shorten
 from .field_summary import FieldSummary
 from .records import LEFT_OUT

@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from ..on_spark.cluster import Cluster
-from ..read_stats import STATS_COLUMNS, LogSurvey
 from ..readers.detection import SPANS
-from ..sources import ReadOptions, detect_logs, read_all, read_spans
+from ..readers.read_stats import STATS_COLUMNS, LogSurvey
+from ..readers.sources import ReadOptions, detect_logs, read_all, read_spans
 from .check import check_records
 from .field_summary import describe_fields
 from .mixed_logs import list_field_doubts, share_stream_fields

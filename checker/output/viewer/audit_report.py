@@ -7,8 +7,8 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from precede.checker.audit import report
 from precede.checker.audit.execution_audit import AuditOutcome
+from precede.checker.audit.output import report
 from precede.checker.audit.tables import shorten
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.parser import parse_trace

@@ -1,0 +1,474 @@
+"""`precede audit --follow`: monitor a growing log file, or standard input, and check each line as it arrives.
+
+A *doubt* is a reason why the verdict cannot be "holds". A monitor remembers the last `window` messages.
+
+`follow` decodes chunks of bytes into lines, and feeds them to a `_Follower`. That detects the format from the first
+lines, parses each line into a row of `tables.EVENTS`, and checks it in one of two ways. Plain sends and deliveries go
+to a `Monitor`, which checks each event at once with vector clocks. Logs with keys, replicas, failures or spans go to a
+`Window`, which repeats the ordinary audit on the latest lines. "Holds" also needs an *ordered pair*: two deliveries
+that had to be in order (see `evidence`).
+"""
+
+from __future__ import annotations
+
+import codecs
+import io
+import os
+import re
+import sys
+import time
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from queue import Empty, Queue
+from threading import Thread
+from typing import NamedTuple
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, EnvironmentProblem, UsageError
+from precede.checker.support.files import CP1252_FALLBACK, detect_encoding
+from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict
+from ..handlers.handler_order import OrderRules
+from ..order.evidence import Evidence
+from ..order.execution_analysis import analyse_execution
+from ..output.report import NOT_COMPARED_LABELS, SPANS_CAVEAT, format_coverage, format_pair_count
+from ..readers.detection import (
+    SAMPLE_LINES,
+    SHIVIZ,
+    SPANS,
+    LogFormat,
+    ReadOptions,
+    detect_line_format,
+    has_spans,
+    parser_format,
+)
+from ..readers.encodings import GZIP_MAGIC, Line, LineBuffer, split_block
+from ..readers.fields import STANDARD_LAYOUT, unknown_field_error
+from ..readers.parquet_logs import PARQUET_MAGIC
+from ..readers.read_stats import ONE_PROCESS_HINT, ReadStats, suggest_sequence
+from ..readers.records import Entry, Skipped, build_events_table, skip_line
+from ..readers.shiviz import groups_to_record
+from ..readers.sources import Log
+from ..readers.span_files import parse_span_line
+from ..readers.span_formats import Span
+from ..readers.span_survey import SpanSurvey
+from ..readers.spans import SpanEvents
+from ..runner import group_by_execution
+from ..tables import BROKEN, DELIVER, EVENTS, IGNORED, OTHER, RECEIVE, SEND, UNCLEAR, shorten
+from .monitor import Event, Finding, Monitor
+from .window import Window
+
+CHUNK_BYTES = 2**16
+POLL_SECONDS = 0.1
+SEND_TIMEOUT = 10.0
+"""The seconds that a delivery waits for the line of its send."""
+MAX_WINDOWS = 4
+"""How many windows of messages the monitors of all executions may remember together."""
+MAX_UNPAIRED_EVENTS = 10_000
+"""The most events that are kept to explain why no pair was compared. A longer log gets a general explanation."""
+MAX_PROBLEMS_SHOWN = 20
+MAX_MATCHED_LENGTH = 10_000
+
+
+def stream_stdin() -> Iterator[bytes]:
+    """Yield chunks of standard input until it ends, and an empty chunk whenever the input is briefly idle."""
+    chunks: Queue[bytes | None] = Queue(4)
+
+    def read() -> None:
+        with suppress(OSError, AttributeError):
+            while chunk := os.read(sys.stdin.fileno(), CHUNK_BYTES):
+                chunks.put(chunk)
+        chunks.put(None)
+
+    Thread(target=read, daemon=True).start()
+    while True:
+        try:
+            chunk = chunks.get(timeout=POLL_SECONDS)
+        except Empty:
+            chunk = b""
+        if chunk is None:
+            return
+        yield chunk
+
+
+def stream_file(path: Path) -> Iterator[bytes]:
+    """Yield a file in chunks as it grows, even across rotation and truncation. Read a pipe until it ends."""
+    while True:
+        with path.open("rb", buffering=0) as file:
+            while (chunk := file.read(CHUNK_BYTES)) or (file.seekable() and not _is_replaced(path, file)):
+                yield chunk
+                if not chunk:
+                    time.sleep(POLL_SECONDS)
+            if not file.seekable():
+                return
+            yield file.read()
+
+
+def _is_replaced(path: Path, file: io.FileIO) -> bool:
+    try:
+        now = path.stat()
+    except FileNotFoundError:
+        return False
+    return not os.path.samestat(now, os.fstat(file.fileno())) or now.st_size < file.tell()
+
+
+def follow(
+    chunks: Iterable[bytes],
+    name: str,
+    options: ReadOptions,
+    window: int,
+    emit: Callable[[str], None],
+    rules: OrderRules | None = None,
+) -> int:
+    """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
+
+    Raises UsageError for a log without message ids, and EnvironmentProblem for an unknown format.
+    """
+    follower = _Follower(name, options, window, emit, rules or OrderRules())
+    try:
+        for lines in decode_lines(chunks, name):
+            follower.feed(lines)
+    except KeyboardInterrupt:
+        follower.analyse_window(follower.line)
+        return follower.report_verdict([f"stopped after line {follower.line:,}"])
+    follower.finish()
+    return follower.report_verdict([])
+
+
+def decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
+    """Yield the lines that each chunk completes. The first four bytes tell the encoding."""
+    buffer, decoder, head = LineBuffer(), None, b""
+    for chunk in chunks:
+        if decoder is None:
+            head = chunk = head + chunk
+            if len(head) < 4:
+                continue
+            if head.startswith((GZIP_MAGIC, PARQUET_MAGIC)):
+                raise UsageError(f"{name}: --follow reads lines of text; audit gzip and Parquet files without it")
+            characters = codecs.getincrementaldecoder(detect_encoding(head))(CP1252_FALLBACK)
+            decoder = io.IncrementalNewlineDecoder(characters, translate=True)
+        yield list(split_block(*buffer.add(decoder.decode(chunk))))
+    yield list(split_block(*buffer.add("\n")))
+
+
+def parse_lines(form: LogFormat, lines: Iterable[Line]) -> Iterator[Entry]:
+    """Parse the new lines of a growing log. The expression of --parser is matched against each line alone."""
+    if not form.parser:
+        yield from form.read_entries(lines)
+        return
+    expression, _ = form.parser
+    for number, line in lines:
+        found = re.search(expression, line, re.ASCII) if len(line) <= MAX_MATCHED_LENGTH else None
+        yield number, groups_to_record(found.groupdict()) if found else skip_line(line, form.layout.words)
+
+
+class _Read(NamedTuple):
+    """When some lines arrived, and the number of the last."""
+
+    time: float
+    last_line: int
+
+
+class _Follower:
+    """Parses lines as they arrive, and feeds their events to monitors.
+
+    A log may record receipts, deliveries or both, which is not known in advance. So each execution has a monitor for
+    either kind. Receipts are checked until the log's first delivery, and only deliveries from then on.
+    Keys, replicas, failed attempts and spans go to a `Window` instead.
+    """
+
+    def __init__(
+        self, name: str, options: ReadOptions, window: int, emit: Callable[[str], None], rules: OrderRules
+    ) -> None:
+        self.name, self.options, self.window, self.emit, self.rules = name, options, window, emit, rules
+        self.form = LogFormat(SHIVIZ, replace(STANDARD_LAYOUT, words=options.words))
+        if options.parser:
+            self.form = parser_format(options.parser, options)
+            expression, delimiter = options.parser
+            if self.form.lines_per_event > 1 or "(?P<message>" not in expression or delimiter:
+                groups = "(?<kind>...) and (?<message>...)"
+                raise UsageError(f"--follow needs a --parser for one line, with {groups}, and no --delimiter")
+        self.stats = ReadStats(Log(Path(name), 0, self.form, name))
+        self.sample: list[Line] = []  # the first lines, from which the format is detected
+        self.pending: list[Line] = []  # lines not parsed yet
+        self.monitors: dict[str, dict[int, Monitor]] = {}  # by execution, then RECEIVE or DELIVER
+        self.checked_kind = RECEIVE
+        self.processes_by_kind: dict[int, set[str]] = {RECEIVE: set(), DELIVER: set()}
+        self.line = self.violations = self.problems = self.deliveries = self.pairs = 0
+        self.remembered = 0  # messages in all monitors
+        self.latest: Window | None = None  # the window over the latest lines, once the log needs one
+        self.tables: list[pa.Table] = []  # the events in that window
+        self.spans: list[Span] = []  # or its spans
+        self.serials = count(1)
+        self.held = self.analysed = 0  # how many of them, and the last line that was analysed
+        self.unpaired: list[pa.Table] | None = []
+        """The events so far, while the monitors have compared no pair; None once there are too many to keep."""
+        self.unpaired_rows = 0
+        self.field_error: UsageError | None = None
+        self.reads: deque[_Read] = deque()  # the recent ones, for SEND_TIMEOUT
+
+    def feed(self, lines: list[Line]) -> None:
+        """Check new lines. With none, the input is idle: give up on deliveries that have waited `SEND_TIMEOUT`."""
+        self.pending += lines
+        if lines:
+            self.line, _ = lines[-1]
+            self.reads.append(_Read(time.monotonic(), self.line))
+            if self.form.format == SPANS or (not self.stats.events and self._begins_with_spans()):
+                self._read_spans()
+            elif self.options.parser or self._update_format(lines):
+                self._check_pending()
+        # A message has about two events, so the window is full at twice --window messages. A quarter of the events
+        # stays open, since later lines may complete them, and another quarter stays as their context.
+        if self.latest and self.held > 4 * self.window:
+            numbers = sorted([span.line for span in self.spans] or self._read_window()["line"].to_pylist())
+            self.analyse_window(settle=numbers[-self.window], keep=numbers[-2 * self.window])
+        elif self.latest and self.analysed < self.line and self.latest.is_due:
+            self.analyse_window()
+        while not lines and self.reads and self.reads[0].time < time.monotonic() - SEND_TIMEOUT:
+            self._stop_waiting(self.reads.popleft().last_line)
+        if len(self.reads) > SAMPLE_LINES:
+            self.reads.popleft()
+
+    def _begins_with_spans(self) -> bool:
+        return not self.options.parser and has_spans("\n".join(line for _, line in self.pending[:20]), self.options)
+
+    def _read_spans(self) -> None:
+        """Add the spans of the pending lines, each of which must be a whole JSON value."""
+        self.form = LogFormat(SPANS)
+        self.stats.log = replace(self.stats.log, form=self.form)
+        self._open_window()
+        for number, line in self.pending:
+            found = parse_span_line(line)
+            if isinstance(found, Skipped):
+                self._report([Finding(False, number, f"{found.reason}; --follow needs one export on each line")])
+            else:
+                self.spans += [replace(span, line=number, serial=next(self.serials)) for span in found]
+        self.pending, self.held = [], len(self.spans)
+
+    def _open_window(self) -> None:
+        if not self.latest:
+            self.latest = Window(self._read_window, self._drop_lines, self._withdraw, self.options.words, self.rules)
+
+    def _withdraw(self, line: int) -> None:
+        self.violations -= 1
+        self.emit(f"{self.name}:{line}: withdrawn: later lines overturn this violation")
+
+    def _read_window(self) -> pa.Table:
+        """Return the `EVENTS` rows of the lines in the window."""
+        if not self.spans:
+            return pa.concat_tables([EVENTS.empty_table(), *self.tables])
+        try:
+            facts, self.field_error = SpanSurvey(self.options.fields).add(self.spans).conclude(), None
+        except UsageError as error:  # a later span may have the attribute
+            self.field_error = error
+            return EVENTS.empty_table()
+        return SpanEvents(self.spans, facts).build_table(self.name)
+
+    def _drop_lines(self, last: int) -> None:
+        """Remove the lines up to `last` from the window."""
+        self.spans = [span for span in self.spans if span.line > last]
+        self.tables = [
+            kept for table in self.tables if (kept := table.filter(pc.greater(table["line"], last))).num_rows
+        ]
+        self.held = len(self.spans) + sum(table.num_rows for table in self.tables)
+
+    def analyse_window(self, settle: int = 0, keep: int = 0) -> None:
+        """Report what is new in the window, if there is one; see `Window.analyse`."""
+        if self.latest:
+            self._report(self.latest.analyse(settle, keep))
+            self.analysed, self.deliveries = self.line, self.latest.totals["deliveries"]
+
+    def _needs_window(self, table: pa.Table) -> bool:
+        """Return whether the rules, the log's fields or its new events need more than the monitors know."""
+        meanings = ("instance", "namespace", "status", "end", "duration")
+        has_handlers = any(map(self.form.layout.fields.get, meanings)) or table["failed"].null_count < table.num_rows
+        return bool(self.latest or self.rules != OrderRules() or (has_handlers and not self.deliveries))
+
+    def _update_format(self, lines: list[Line]) -> bool:
+        """Detect the format and fields again while the sample is small; return whether messages can be parsed yet."""
+        is_known = self._knows_format
+        # Deliveries may have fields that sends lack, so the sample grows for longer while it has none.
+        if is_known and len(self.sample) >= (SAMPLE_LINES // 10 if self.deliveries else SAMPLE_LINES):
+            return True
+        self.sample += [(number, line[:MAX_MATCHED_LENGTH]) for number, line in lines]
+        options = replace(self.options, format=self.form.format) if is_known and self.deliveries else self.options
+        self.form = detect_line_format(self.sample, options, self.name) or self.form
+        self.stats.log = replace(self.stats.log, form=self.form)
+        if (self.form.clock_layout or self.form.layout.sampled_fields("clock")) and len(self.sample) > 2:
+            advice = "name them with --parser or --field"
+            raise UsageError(f"{self.name}: --follow needs message ids, and clocks have none; {advice}")
+        if not self._knows_format and len(self.sample) >= SAMPLE_LINES:
+            advice = suggest_sequence([self.stats]) or "give --field or --parser"
+            raise EnvironmentProblem(f"{self.name}: no message in {self.line:,} lines; {advice}")
+        return self._knows_format
+
+    @property
+    def _knows_format(self) -> bool:
+        """Whether detection has found a format with all needed fields. Until then, `form` is a placeholder."""
+        return self.form.format != SHIVIZ and not self.form.layout.missing and not self.form.clock_layout
+
+    def _check_pending(self) -> None:
+        """Parse and check the buffered lines. At the log's first delivery, discard the violations among receipts."""
+        execution = self.options.together or self.name
+        table = build_events_table(parse_lines(self.form, self.pending), self.form.layout, 0, execution)
+        self.pending = []
+        self.stats.add(table)
+        self.stats.executions.clear()
+        if self._needs_window(table) or (len(self.sample) < SAMPLE_LINES and not self.deliveries):
+            self.tables.append(table)  # a field that needs the window may come with the first delivery
+        if self._needs_window(table):
+            self._open_window()
+            self.held, self.monitors = sum(table.num_rows for table in self.tables), {}
+            return
+        if self.checked_kind == RECEIVE and DELIVER in table["kind"].to_pylist():
+            if self.violations:
+                self.emit(f"{self.name}: the log has deliveries too, so the receipts above violate nothing")
+            self.checked_kind, self.violations, self.deliveries, self.pairs = DELIVER, 0, 0, 0
+        columns = (table[name].to_pylist() for name in ("execution", "text", *Event._fields))
+        for execution, text, *fields in zip(*columns, strict=True):
+            event = Event(*fields)
+            if event.kind == BROKEN:
+                self._report([Finding(False, event.line, text)])
+            elif event.kind in (SEND, DELIVER, RECEIVE):
+                self._check_event(execution, event)
+            elif event.kind == OTHER and event.message:
+                self._report([Finding(False, event.line, f"{event.name} failed; give --key, or leave out --follow")])
+            elif event.kind == UNCLEAR and event.message in self._get_monitors(execution)[DELIVER].by_id:
+                self._report([Finding(False, event.line, f"no known word says what happens to {event.name}")])
+        self._keep_while_unpaired(table)
+
+    def _keep_while_unpaired(self, table: pa.Table) -> None:
+        """Keep events until the first pair is compared, so that the verdict can say why there was none."""
+        if self.unpaired is None:
+            return
+        self.unpaired.append(table)
+        self.unpaired_rows += table.num_rows
+        # Pairs of receipts stop counting at the log's first delivery, so only pairs of deliveries are final.
+        if (self.pairs and self.checked_kind == DELIVER) or self.unpaired_rows > MAX_UNPAIRED_EVENTS:
+            self.unpaired = None
+
+    def _collect_evidence(self) -> Evidence:
+        """Return the ordered pairs that the window or the monitors have compared, or the cause of their absence."""
+        if self.latest:
+            return self.latest.evidence
+        evidence = Evidence(pairs=self.pairs, is_partial=self.unpaired is None)
+        if not self.pairs and self.unpaired:
+            table = pa.concat_tables(self.unpaired)
+            table = table.filter(pc.not_equal(table["kind"], IGNORED)).sort_by("line")
+            for name, select_rows in group_by_execution(table):
+                evidence.add(name, 0, analyse_execution(name, select_rows(table), self.options.words).why_no_pairs)
+        return evidence
+
+    def _get_monitors(self, execution: str) -> dict[int, Monitor]:
+        """Return the monitors of an execution. If all remember too much, forget the least recently used ones."""
+        found = self.monitors.pop(execution, None)  # inserted again below, as the most recently used
+        found = found or {DELIVER: Monitor(self.window), RECEIVE: Monitor(self.window, "received")}
+        self.monitors[execution] = found
+        while len(self.monitors) > 1 and max(self.remembered, len(self.monitors)) > MAX_WINDOWS * self.window:
+            monitors = self.monitors.pop(next(iter(self.monitors)))
+            self.remembered -= monitors[DELIVER].size
+            forgotten = monitors[self.checked_kind]
+            self._report(forgotten.stop_waiting(self.line))
+            self._report(forgotten.finish())
+            if forgotten.undelivered or any(not sent.delivered for sent in forgotten.recent):
+                self._report([Finding(False, self.line, "an execution with undelivered messages has left --window")])
+        return found
+
+    def _check_event(self, execution: str, event: Event) -> None:
+        """Pass an event to the monitors for receipts and for deliveries; report only those of `checked_kind`."""
+        if event.kind != SEND and len(self.processes_by_kind[event.kind]) < self.window:
+            self.processes_by_kind[event.kind].add(event.process)
+        monitors = self._get_monitors(execution)
+        if event.kind == RECEIVE:
+            monitors[DELIVER].expect_delivery(event)
+        for kind, monitor in monitors.items():
+            # A monitor gets the sends and its own kind. That for receipts is no longer fed once deliveries are checked.
+            if event.kind in (SEND, kind) and kind in (DELIVER, self.checked_kind):
+                before, pairs, size = monitor.deliveries, monitor.pairs, monitor.size
+                findings = list(monitor.observe(event))
+                if kind == DELIVER:  # both monitors remember the same sends
+                    self.remembered += monitor.size - size
+                if kind == self.checked_kind:
+                    self.deliveries += monitor.deliveries - before
+                    self.pairs += monitor.pairs - pairs
+                    self._report(findings)
+
+    def _stop_waiting(self, line: int) -> None:
+        for monitors in self.monitors.values():
+            self._report(monitors[self.checked_kind].stop_waiting(line))
+
+    def _report(self, findings: Iterable[Finding]) -> None:
+        for is_violation, line, text in findings:
+            if is_violation:
+                self.violations += 1
+                self.emit(f"{self.name}:{line}: violation: {text}")
+            else:
+                self.problems += 1
+                if self.problems <= MAX_PROBLEMS_SHOWN:
+                    self.emit(f"{self.name}:{line}: not checked: {text}")
+
+    def finish(self) -> None:
+        """Check what is left at the end of the log. Raises UsageError for a field that no event has had."""
+        if self.pending and self.form.format != SHIVIZ:
+            self._check_pending()
+        self.analyse_window(self.line)
+        if self.field_error:
+            raise self.field_error
+        if self.rules.key and self.stats.events and not self.stats.keys:
+            raise unknown_field_error("key", self.rules.key, self.form.layout.examples)
+        self._stop_waiting(self.line)
+        for monitors in self.monitors.values():
+            self._report(monitors[self.checked_kind].finish())
+
+    def _find_doubts(self) -> Iterator[str]:
+        """Yield the reasons why a part of the log was not checked."""
+        if not self.deliveries and (advice := suggest_sequence([self.stats])):
+            yield advice
+        yield from self.stats.doubts()
+        if self.problems:
+            yield f"{counted(self.problems, 'line')} could not be checked"
+        if self.latest:
+            yield from self.latest.doubts.values()
+        silent = self.processes_by_kind[RECEIVE] - self.processes_by_kind[DELIVER]
+        if self.checked_kind == DELIVER and silent:
+            yield f"{shorten(min(silent))} logs only receipts; if they are its deliveries, give --deliver WORD"
+        if not self.deliveries:
+            yield "no message with both its send and a delivery was found; give --field or --parser"
+        elif max(len(self.stats.processes), self.latest.processes if self.latest else 0) < 2:
+            yield ONE_PROCESS_HINT
+
+    def _describe_coverage(self, evidence: Evidence) -> list[str]:
+        """Return the clauses that end a "holds". A window that has moved counts some pairs twice, so it has none."""
+        if self.latest and self.latest.has_dropped:
+            _, label = NOT_COMPARED_LABELS["unordered"]
+            return [f"not compared: {label.format('pairs')}"] if self.latest.totals["unordered"] else []
+        if self.latest:
+            return [format_coverage(evidence, self.latest.totals, self.rules)]
+        if self.stats.keys and evidence.pairs:
+            return [format_pair_count(evidence), "not compared: one key at different replicas or senders (--key)"]
+        return [format_pair_count(evidence)]
+
+    def report_verdict(self, doubts: list[str]) -> int:
+        """Emit the final line, with these doubts and all others, and return the exit code."""
+        doubts = [*doubts, *self._find_doubts()]
+        deliveries = counted(self.deliveries, "delivery", "deliveries")
+        if self.violations:
+            how = "came too early or raced" if self.rules.key else "came too early"
+            self.emit("; ".join([f"violated: {self.violations:,} of {deliveries} {how}", *doubts]))
+            return VIOLATED
+        if not doubts:
+            evidence = self._collect_evidence()
+            checked = evidence.check()
+            if checked.verdict == Verdict.HOLDS:
+                clauses = self._describe_coverage(evidence) + ([SPANS_CAVEAT] if self.form.format == SPANS else [])
+                self.emit("; ".join([f"holds: no violation in {deliveries}", *clauses]))
+                return HOLDS
+            doubts = [checked.note]
+        self.emit("; ".join([f"incomplete: no violation in {deliveries}", *doubts]))
+        return INCOMPLETE

@@ -1,0 +1,130 @@
+"""Follow a log with the rules of a whole audit (keys, replicas, attempts, spans), by analysing its latest part anew.
+
+The window holds the events or spans of one to two times --window messages. When it is full, the older half is dropped.
+A line's problems are counted only once later lines could have resolved them: a send may be logged after its delivery.
+
+Such a line is *settled*. A violation is reported at once, and *withdrawn* if it is gone when its line is settled.
+`stream` owns the lines and calls `Window.analyse`. `EVENTS` is the table of parsed lines (see `tables`).
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from ..handlers.findings import describe_finding, format_finding
+from ..handlers.handler_order import OrderRules, join_pairs
+from ..matching.message_pairs import NEVER_SENT
+from ..order.evidence import Evidence
+from ..order.execution_analysis import Analysis, analyse_execution
+from ..problem_codes import PROBLEM_CODES
+from ..readers.vocabulary import Vocabulary
+from ..runner import group_by_execution
+from ..tables import IGNORED
+from .monitor import Finding
+
+IDLE_FACTOR = 4
+"""The pause after an analysis, as a multiple of its duration."""
+
+
+class Window:
+    """Reports each finding in the latest lines once. `read` returns their `EVENTS`; `drop(n)` forgets lines to n;
+    `withdraw(n)` takes back the violation in line n, which later lines have overturned."""
+
+    def __init__(
+        self,
+        read: Callable[[], pa.Table],
+        drop: Callable[[int], None],
+        withdraw: Callable[[int], None],
+        words: Vocabulary,
+        rules: OrderRules,
+    ) -> None:
+        self.read, self.drop, self.withdraw, self.words, self.rules = read, drop, withdraw, words, rules
+        self.reported: dict[tuple[str, str, str], int] = {}  # (execution, process, message): its line
+        self.confirmed: set[tuple[str, str, str]] = set()  # those whose evidence may have been dropped
+        self.settled = 0  # the last line whose problems and deliveries are counted
+        self.next_analysis = 0.0
+        self.totals: Counter[str] = Counter()
+        self.evidence = Evidence(rules.key)
+        self.doubts: dict[str, str] = {}
+        self.processes = 0
+        self.has_dropped = False
+
+    @property
+    def is_due(self) -> bool:
+        """Whether enough time has passed since the last analysis."""
+        return time.monotonic() >= self.next_analysis
+
+    def analyse(self, settle: int = 0, keep: int = 0) -> Iterator[Finding]:
+        """Yield the new findings. Count the lines up to `settle` for good, and then drop the lines up to `keep`."""
+        started, table = time.monotonic(), self.read()
+        table = table.filter(pc.not_equal(table["kind"], IGNORED))
+        table = table.sort_by("line")
+        found: set[tuple[str, str, str]] = set()
+        for name, rows in group_by_execution(table):
+            analysis = analyse_execution(name, rows(table), self.words, self.rules)
+            yield from self._find_violations(analysis, settle, found)
+            if settle:
+                yield from self._settle(analysis, settle, keep)
+        for identity, line in list(self.reported.items()):
+            if self.settled < line <= settle and identity not in found and identity not in self.confirmed:
+                del self.reported[identity]
+                self.withdraw(line)
+        self.settled = max(self.settled, settle)
+        if keep:
+            self.drop(keep)
+            self.has_dropped = self.evidence.is_partial = True
+            self.confirmed = (self.confirmed & self.reported.keys()) | found
+            self.reported = {finding: line for finding, line in self.reported.items() if line > keep}
+        self.next_analysis = time.monotonic() + IDLE_FACTOR * (time.monotonic() - started)
+
+    def _find_violations(self, analysis: Analysis, settle: int, found: set[tuple[str, str, str]]) -> Iterator[Finding]:
+        """Yield the violations that are not reported yet, and add the identities of all to `found`."""
+        if (handlers := analysis.handlers) is None:
+            return
+        execution = handlers.execution
+        for kind, pairs in (("early", analysis.check.early), ("race", analysis.check.races)):
+            lines = execution.line[pairs.event]
+            for index in np.flatnonzero((pairs.other >= 0) | (lines <= settle)):  # a missing delivery may yet come
+                finding = describe_finding(handlers, pairs, int(index), [""])
+                found.add(identity := (analysis.name, finding["process"], finding["message"]))
+                if identity not in self.reported:
+                    self.reported[identity] = finding["line"]
+                    text = format_finding(kind, finding)
+                    yield Finding(True, finding["line"], f"race: {text}" if kind == "race" else text)
+
+    def _settle(self, analysis: Analysis, settle: int, keep: int) -> Iterator[Finding]:
+        """Count the deliveries and report the problems of the lines that are new up to `settle`."""
+        for problem in analysis.problems:
+            if self.settled < problem.line <= settle:
+                self.doubts.setdefault(problem.code, PROBLEM_CODES[problem.code])
+                yield Finding(False, problem.line, problem.text)
+        for code, count in analysis.problem_counts.items():
+            lines = [problem.line for problem in analysis.problems if problem.code == code]
+            # Only the first problems of each code are listed, so the others have no line to be settled by.
+            if count > len(lines) and code not in ("never-sent", "unmatched-span"):  # those also come from dropping
+                self.doubts.setdefault(code, PROBLEM_CODES[code])
+        if (handlers := analysis.handlers) is None:
+            return
+        execution, paired = handlers.execution, handlers.paired
+        is_new = (execution.line > self.settled) & (execution.line <= settle)
+        self.totals["deliveries"] += int(is_new[handlers.attempts].sum())
+        self.processes = max(self.processes, len(execution.processes))
+        lacks_send = (paired.fault == NEVER_SENT) & is_new
+        undelivered_sends = paired.send[(paired.send >= 0) & (paired.deliveries == 0)]
+        if lacks_send.any() or (keep and (execution.line[undelivered_sends] <= keep).any()):
+            self.doubts.setdefault("window", "a message's send and delivery are not both within --window")
+        by_likely_key = analysis.key_check
+        if by_likely_key and len(join_pairs(by_likely_key.early, by_likely_key.races, by_likely_key.undecided).event):
+            self.doubts.setdefault("key", "messages of one key may be out of order across replicas; give --key FIELD")
+        if by_likely_key and len(by_likely_key.reversed.event):
+            self.doubts.setdefault("key", "messages of one key come against the order of their sends; give --key FIELD")
+        if by_likely_key:
+            self.totals["unordered"] += by_likely_key.not_compared["unordered"]
+        self.totals.update(analysis.check.not_compared, clocks=analysis.check.uses_clocks)
+        self.evidence.add(analysis.name, analysis.check.pairs, analysis.why_no_pairs)

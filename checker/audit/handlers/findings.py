@@ -1,0 +1,73 @@
+"""Describe the results of `handler_order` for an execution's JSON document: groups with examples, and keys."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from ..tables import shorten
+from .handler_order import Handlers, Pairs
+from .ordered_pairs import combine
+
+MAX_GROUPS = 100
+MAX_KEYS = 100_000
+
+
+def describe_finding(handlers: Handlers, pairs: Pairs, index: int, files: Sequence[str]) -> dict[str, Any]:
+    """Return one of `pairs` with the names of the log."""
+    e, (event, other, message) = handlers.execution, (int(column[index]) for column in pairs)
+    key, traces = handlers.key[e.message[event]], handlers.table["trace"]
+    return {
+        "message": e.message_name(int(e.message[event])),
+        "process": e.process_name(int(e.process[event])),
+        "file": files[int(e.file[event])],
+        "line": int(e.line[event]),
+        "key": handlers.keys[key].as_py() if key >= 0 else None,
+        "trace": traces[event].as_py() or traces[int(handlers.paired.send[e.message[event]])].as_py(),
+        "other": e.message_name(message) if message >= 0 else None,
+        "other_process": e.process_name(int(e.process[other])) if other >= 0 else None,
+        "other_line": int(e.line[other]) if other >= 0 else None,
+    }
+
+
+def group_findings(handlers: Handlers, kind: str, pairs: Pairs, files: Sequence[str]) -> list[dict[str, Any]]:
+    """Return the largest groups of pairs by consumer and topic, each with its first example."""
+    consumer, topic = handlers.consumer[pairs.event], handlers.topic[handlers.execution.message[pairs.event]]
+    _, firsts, counts = np.unique(combine(consumer, topic), return_index=True, return_counts=True)
+    largest_first = np.lexsort((firsts, -counts))[:MAX_GROUPS]
+    return [
+        {
+            "kind": kind,
+            "consumer": handlers.consumers[consumer[first]],
+            "topic": handlers.topics[topic[first]].as_py() if topic[first] >= 0 else None,
+            "count": int(count),
+            "example": describe_finding(handlers, pairs, first, files),
+        }
+        for first, count in zip(firsts[largest_first], counts[largest_first], strict=True)
+    ]
+
+
+def list_keys(handlers: Handlers, pairs: Pairs) -> list[str]:
+    """Return the keys of the pairs, in the order of the log."""
+    keys = np.unique(handlers.key[handlers.execution.message[pairs.event]])
+    return list(handlers.keys.take(keys[keys >= 0][:MAX_KEYS]).to_pylist())
+
+
+def format_finding(kind: str, one: dict[str, Any]) -> str:
+    """Return a sentence on a result of `describe_finding`. `kind` is early, race or undecided."""
+    message, process = shorten(one["message"]), shorten(one["process"])
+    other = shorten(one["other"]) if one["other"] else "a message"
+    if one["other_process"] not in (None, one["process"]):
+        other += f" at {shorten(one['other_process'])}"
+    if kind == "race":
+        text = f"the handlers of {message} at {process} and of {other} overlap"
+    elif kind == "undecided":
+        text = f"the order of {message} at {process} and {other} is undecided"
+    elif one["other_line"]:
+        text = f"{process} delivers {message} before {other}"
+    else:
+        text = f"{process} delivers {message} before {other} that it never delivers"
+    details = [f"{name} {shorten(one[name])}" for name in ("key", "trace") if one[name]]
+    return f"{text} ({', '.join(details)})" if details else text

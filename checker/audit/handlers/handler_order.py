@@ -1,0 +1,562 @@
+"""Check the order of handlers: per process, or per key across the replicas of a consumer (see `consumers`).
+
+An *attempt* is one delivery event, with the time at which its handler ended if the log has it; one attempt of each
+message counts. For messages a and b, where the send of a causally precedes that of b, b is *early* if it was handled
+before a. Handlers of one key that overlap are a *race*. Different processes are compared by their clocks, and a pair
+that lies within the skew is *undecided*.
+
+A *handler* is the code that processes a delivered message. Example: "create" and then "cancel" are sent for order 17,
+the *key*. If replica 2 handles "cancel" from 10.0 s to 10.1 s, and replica 1 handles "create" from 10.5 s, then
+"cancel" is early, unless the *skew* (the error of the clocks, --skew) could explain the gap.
+
+Every check has the same shape:
+
+- `Handlers.choose` picks the attempts that count.
+- Each gets a *lane*, a number shared by the deliveries that must be in order: its process, or its consumer and key.
+- `Lanes.find_latest` (see `ordered_pairs`) gives each delivery the causal predecessor in its lane that was handled
+  last. The delivery is early if that one came after it. `build_pairs` turns the answer into `Pairs`.
+
+Spark has already checked each key with DataFrames, and only those that failed are compared (see `ordered_runs`).
+
+`EVENTS` is the table of parsed log lines (see `tables`). A *span* is a timed operation of a distributed trace, a
+*batch* is a set of messages sent or handled at once, and a *call* is a remote call, which carries causality but is not
+checked.
+"""
+
+from __future__ import annotations
+
+from copy import copy as shallow_copy
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from ..execution import Array, Execution, dictionary_encode
+from ..matching.message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
+from ..readers.fields import is_partition
+from ..readers.times import units_per_second
+from ..tables import DELIVER, OTHER, RECEIVE, UNHANDLED, UNMATCHED
+from .concurrency import Order, split_threads
+from .consumers import find_consumers
+from .ordered_pairs import Lanes, build_flow, combine
+from .ordered_runs import NO_ORDERED_RUN, read_ordered_runs
+
+
+class OrderRules(NamedTuple):
+    """What must be in order. `key`: the field of --key, or None. `skew` is in seconds. `order`: see --order.
+
+    `has_row_order`: whether the lines order the events with equal times. The rows of a Spark DataFrame do not.
+    """
+
+    key: str | None = None
+    attempt: str = "successful"
+    skew: float = 0.0
+    order: str | None = None
+    has_row_order: bool = True
+
+
+class Pairs(NamedTuple):
+    """Pairs of a delivery `event` and another `message`, with that one's delivery `other` (-1: it has none)."""
+
+    event: Array = np.zeros(0, np.int64)
+    other: Array = np.zeros(0, np.int64)
+    message: Array = np.zeros(0, np.int64)
+
+    def select(self, which: Array) -> Pairs:
+        """Return the pairs that a mask or a list of indices selects."""
+        return Pairs(*(column[which] for column in self))
+
+
+def join_pairs(*parts: Pairs) -> Pairs:
+    """Return the first pair of each event, in the order of the events."""
+    joined = Pairs(*map(np.concatenate, zip(*parts, strict=True)))
+    return joined.select(np.unique(joined.event, return_index=True)[1])
+
+
+class Undelivered(NamedTuple):
+    """The copies that are addressed to a process, but never delivered there."""
+
+    message: Array
+    destination: Array
+
+
+@dataclass
+class OrderCheck:
+    """The result of one check. `skipped` has the deliveries with a predecessor that the log never handles there, and
+    `concurrent` those that are early only if concurrent requests, or events with equal times, are in order.
+    `reversed` has those ahead of a much older message of their key that is no predecessor (see `unordered_pairs`)."""
+
+    pairs: int = 0
+    early: Pairs = field(default_factory=Pairs)
+    early_fifo: Pairs = field(default_factory=Pairs)
+    races: Pairs = field(default_factory=Pairs)
+    undecided: Pairs = field(default_factory=Pairs)
+    skipped: Pairs = field(default_factory=Pairs)
+    concurrent: Pairs = field(default_factory=Pairs)
+    not_compared: dict[str, int] = field(default_factory=dict)
+    uses_clocks: bool = False
+    reversed: Pairs = field(default_factory=Pairs)
+
+
+def find_attempts(execution: Execution, paired: Pairing) -> Array:
+    """Return the events that deliver a message to the application, including the repeated ones."""
+    is_again = paired.fault == DELIVERED_TWICE
+    if is_again.any():  # a repeated receipt is no attempt at a process that logs its deliveries separately
+        logs_both = np.isin(execution.process, execution.process[paired.role == ARRIVAL])
+        is_again &= ~((execution.kind == RECEIVE) & logs_both)
+    return np.flatnonzero((paired.role == DELIVER) | is_again)
+
+
+def _to_mask(column: pa.ChunkedArray) -> Array:
+    return np.array(pc.fill_null(column, False))
+
+
+class Handlers:
+    """The attempts of an execution, with its `EVENTS` rows in `table`. Arrays have one entry per event unless noted."""
+
+    def __init__(
+        self, execution: Execution, table: pa.Table, paired: Pairing, failed: Array, rules: OrderRules
+    ) -> None:
+        self.execution, self.table, self.paired, self.rules = execution, table, paired, rules
+        self.failed = failed | _to_mask(table["failed"])
+        self.is_call = _to_mask(table["call"])
+        attempts = find_attempts(execution, paired)
+        self._mark_failures(attempts)
+        self.role = paired.role.copy()  # every attempt carries causality, also one that does not count
+        self.role[attempts] = DELIVER
+        self.order = order_events(execution, paired._replace(role=self.role))
+        attempts = attempts[self.order.rank[attempts] >= 0]
+        self.attempts, self.calls = attempts[~self.is_call[attempts]], attempts[self.is_call[attempts]]
+        is_repeated = (paired.fault[attempts] == DELIVERED_TWICE).any()
+        self.has_ends = table["end"].null_count < table.num_rows
+        self.start, self.end = self._find_intervals(attempts)
+        self.has_batches = table["batch"].null_count < table.num_rows
+        # Plain deliveries can take the faster check of `early_deliveries`.
+        self.is_plain = not (self.has_ends or self.has_batches or len(self.calls) or is_repeated or self.failed.any())
+        self.position = self._tie_batches() if self.has_batches else paired.position
+        self.flow = build_flow(
+            self.order.events, execution.process, execution.message, self.role, paired.send, self.position
+        )
+        self.sender = self.flow.sender
+        self.has_spans = table["sequence"].null_count < table.num_rows
+        # `keys`, `topics` and `consumers` are names. `key` and `topic` number them for each message (-1: none).
+        self.keys, self.key = self._per_message(table["key"])
+        channel = table["channel"]
+        if channel.null_count < len(channel):
+            channel = pc.replace_substring_regex(channel, r"/\d+$", "")  # without the partition
+        self.topics, self.topic = self._per_message(channel)
+        succeeded = ~self.failed[self.attempts]
+        self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic, self.key)
+        self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
+        self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))
+        self.contradiction = self._find_contradiction(attempts)
+        is_as_logged = (self.start == execution.time) & (self.position == paired.position)
+        self.ordered_run = read_ordered_runs(execution, table, paired, self.flow, is_as_logged)
+
+    def _find_intervals(self, attempts: Array) -> tuple[Array, Array]:
+        """Return when each event starts and ends. With --order lines, a line of a single file may stand for a time."""
+        time = self.execution.time
+        if self.has_ends:
+            return time, np.fmax(time, self.table["end"].to_numpy())
+        if self.rules.order == "lines" and np.isnan(time[attempts]).any() and _is_one_file(self.execution):
+            time = np.arange(len(time), dtype=np.float64)
+        return time, time
+
+    def _mark_failures(self, attempts: Array) -> None:
+        """Apply each line that only says that a message failed to the last attempt before it at its process."""
+        execution = self.execution
+        lines = np.flatnonzero(self.failed & (execution.kind == OTHER) & (execution.message >= 0))
+        self.failed &= (execution.kind == DELIVER) | (execution.kind == RECEIVE)
+        if len(lines):
+            events = np.union1d(lines, attempts)
+            # Sort attempts and failure lines by (process, message), so that a line directly follows its attempt.
+            copy = combine(execution.process[events], execution.message[events])
+            by_copy = np.argsort(copy, kind="stable")
+            earlier, later = events[by_copy[:-1]], events[by_copy[1:]]
+            is_same_copy = np.diff(copy[by_copy]) == 0
+            self.failed[earlier[is_same_copy & (execution.kind[later] == OTHER)]] = True
+
+    def _tie_batches(self) -> Array:
+        """Return the position of each event in its process; the sends or deliveries of a batch share the first."""
+        batch, position = np.array(pc.fill_null(self.table["batch"], -1)), self.paired.position.copy()
+        events = np.flatnonzero(batch >= 0)
+        _, first, inverse = np.unique(
+            combine(batch[events], self.execution.kind[events]), return_index=True, return_inverse=True
+        )
+        position[events] = position[events[first]][inverse]
+        return position
+
+    def _per_message(self, column: pa.ChunkedArray) -> tuple[pa.Array, Array]:
+        """Return the distinct values of a column, and each message's: that of its send, else that of a delivery."""
+        names, numbers = dictionary_encode(column)
+        found, send = np.full(len(self.paired.send), -1), self.paired.send
+        if not len(names):
+            return names, found
+        for events in (self.attempts[::-1], send[send >= 0]):  # the last assignment to a message wins
+            events = events[numbers[events] >= 0]
+            found[self.execution.message[events]] = numbers[events]
+        return names, found
+
+    def find_other_keys(self) -> Array:
+        """Return, for each message with several keys, its first event whose key is not the one in `key`."""
+        execution, own = self.execution, dictionary_encode(self.table["key"])[1]
+        events = np.flatnonzero((own >= 0) & (execution.message >= 0) & np.isin(execution.kind, (DELIVER, RECEIVE)))
+        message = execution.message[events]
+        identity = np.arange(len(self.keys))
+        if is_partition(self.rules.key or ""):
+            # Such a key is "topic/number", and the two ends may name the topic differently, as exchange and queue.
+            identity = dictionary_encode(pc.replace_substring_regex(self.keys, r"^.*/", ""))[1]
+        differs = (self.key[message] >= 0) & (identity[own[events]] != identity[self.key[message]])
+        firsts = np.unique(message[differs], return_index=True)[1]
+        return np.sort(events[differs][firsts])
+
+    def with_keys_in_lower_case(self) -> Handlers | None:
+        """Return the same handlers, with one key for all that differ only in case; None if no two keys do."""
+        keys, numbers = dictionary_encode(pc.utf8_lower(self.keys))
+        if len(keys) == len(self.keys):
+            return None
+        handlers = shallow_copy(self)
+        handlers.keys, handlers.key = keys, np.where(self.key >= 0, numbers[self.key], -1)
+        return handlers
+
+    def _find_contradiction(self, attempts: Array) -> float:
+        """Return the most seconds by which a delivery is stamped before its send; the clocks differ by that much."""
+        sends = self.paired.send[self.execution.message[attempts]]
+        return float(np.fmax.reduce(self.start[sends] - self.start[attempts], initial=0)) / self.unit
+
+    @property
+    def skew(self) -> float:
+        """The tolerance between two processes in the log's unit; infinite if their clocks contradict --skew."""
+        if self.contradiction > self.rules.skew:
+            return np.inf
+        # Times since 1970 are coarse as floats. A gap of exactly --skew must not be decided by their rounding.
+        rounding = 2 * np.spacing(np.fmax.reduce(np.abs(self.start), initial=0)) if self.rules.skew else 0
+        return float(self.rules.skew * self.unit + rounding)
+
+    def choose(self, per_key: bool, last: bool) -> Array:
+        """Return the attempt that counts for each message at each consumer, or without `per_key` at each process.
+
+        That is the first or the `last` one; with --attempt successful, among the successful ones if there are any.
+        """
+        events, execution = self.attempts, self.execution
+        if self.rules.attempt == "successful" and self.failed[events].any():
+            copy = combine(self.consumer[events], execution.message[events])
+            # Drop the failed attempts, except for a message that never succeeds at this consumer.
+            events = events[~self.failed[events] | ~np.isin(copy, copy[~self.failed[events]])]
+        if np.bincount(execution.message[events]).max(initial=0) < 2:  # no message has two attempts
+            return events
+        if per_key and np.isfinite(self.start[events]).all():  # only times order the attempts of different replicas
+            events = events[np.argsort(self.start[events], kind="stable")]
+        events = events[::-1] if last else events
+        receiver = self.consumer[events] if per_key else combine(self.consumer[events], execution.process[events])
+        return np.sort(events[np.unique(combine(receiver, execution.message[events]), return_index=True)[1]])
+
+    def build_pairs(self, events: Array, latest: Array) -> Pairs:
+        """Return each of `events` that has an index in `latest`, with the event at that index."""
+        others = events[latest[latest >= 0]]
+        return Pairs(events[latest >= 0], others, self.execution.message[others].astype(np.int64))
+
+    def _lanes(self, events: Array, lane: Array) -> Lanes:
+        """Return the messages of `events`, each in its `lane`, ready for the search of predecessors."""
+        return Lanes(self.flow, self.execution.message[events], lane)
+
+    def split_failures(self, events: Array) -> tuple[Array, Array]:
+        """Return the events that count as deliveries, and those that do not because they failed."""
+        is_failed = self.failed[events] & (self.rules.attempt == "successful")
+        return events[~is_failed], events[is_failed]
+
+    def _find_overtakers(self, events: Array, lane: Array, messages: Array, lanes: Array) -> Pairs:
+        """Return the `events` that have a predecessor among `messages`, which are never handled in their `lanes`."""
+        if not len(messages):
+            return Pairs()
+        # The missing messages join the lanes with a higher value, so that one of them is found if it precedes.
+        message = np.concatenate([self.execution.message[events], messages])
+        is_missing = np.arange(len(message)) >= len(events)
+        dense = np.unique(np.concatenate([lane, lanes]), return_inverse=True)[1]
+        latest = Lanes(self.flow, message, dense).find_latest(is_missing)[0][: len(events)]
+        found = latest >= len(events)
+        return Pairs(events[found], np.full(found.sum(), -1), message[latest[found]].astype(np.int64))
+
+    def find_undelivered(self) -> Undelivered:
+        """Return the copies whose destination never delivers them."""
+        paired = self.paired
+        copies = np.flatnonzero(paired.delivered < 0)
+        message = paired.message_of[copies]
+        # `Pairing` reserves room for more copies than a message may turn out to have.
+        is_used = (paired.copy_start[message] <= copies) & (copies < paired.copy_end[message])
+        copies = copies[is_used & (self.order.rank[paired.send[message]] >= 0)]
+        return Undelivered(paired.message_of[copies], paired.to[copies])
+
+    def count_pairs(self, events: Array) -> OrderCheck:
+        """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
+        process, consumer = self.execution.process[events], self.consumer[events]
+        check = OrderCheck(self._lanes(events, process).count_pairs())
+        if _has_several_values(consumer, process).any():
+            together = self._lanes(events, consumer).count_pairs()
+            apart = self._lanes(events, combine(consumer, process)).count_pairs()
+            check.not_compared["replicas"] = together - apart
+        self._record_omissions(check, events, process)
+        return check
+
+    def _record_omissions(self, check: OrderCheck, events: Array, lane: Array) -> None:
+        """Record the pairs within batches, and the unmatched sends and spans, as not compared."""
+        if self.has_batches:
+            check.not_compared["batches"] = self._lanes(events, combine(lane, self.position[events])).count_pairs()
+            check.pairs -= check.not_compared["batches"]
+        sent = self.paired.send[(self.paired.send >= 0) & (self.paired.copy_end == self.paired.copy_start)]
+        for cause, word in (("unmatched", UNMATCHED), ("unhandled", UNHANDLED)):
+            check.not_compared[cause] = pc.sum(pc.equal(self.table["word"], word)).as_py() or 0
+        check.not_compared["unconsumed"] = int((~self.is_call[sent]).sum())
+
+    def check(self, chosen: Array, per_key: bool) -> OrderCheck:
+        """Check the `chosen` attempts. In spans, an early delivery must not rest on the order of concurrent events."""
+        run = Handlers._check_keys if per_key else Handlers._check_processes
+        sequential = run(self, chosen)
+        if not (self.has_spans and len(sequential.early.event)):
+            return sequential
+        # Only what is early in the certain order is a violation. What is early just in the possible one is undecided.
+        check, certain = run(self._with_threads("possible"), chosen), run(self._with_threads("certain"), chosen)
+        event, other, _ = certain.early
+        process, tick = self.execution.process, self.table["tick"].to_numpy()
+        # Two deliveries of one process at the same tick have no known order.
+        is_tied = (other >= 0) & (process[event] == process[other]) & (tick[event] == tick[other])
+        early = certain.early.select(~is_tied)
+        check.concurrent = check.early.select(~np.isin(check.early.event, early.event))
+        check.early_fifo = certain.early_fifo.select(np.isin(certain.early_fifo.event, early.event))
+        check.early, check.not_compared["concurrent"] = early, sequential.pairs - check.pairs
+        return check
+
+    def _with_threads(self, order: Order) -> Handlers:
+        """Return the same handlers, with no order between concurrent requests of a process (see `concurrency`)."""
+        handlers = shallow_copy(self)
+        handlers.flow = split_threads(self.flow, self.table, order)
+        return handlers
+
+    def _check_processes(self, chosen: Array) -> OrderCheck:
+        """Check that each process starts its handlers in causal order. `races`: those that end in the other order."""
+        execution, sender = self.execution, self.sender
+        events, failures = self.split_failures(chosen)
+        check, lane = self.count_pairs(events), execution.process[events].astype(np.int64)
+        # A process that handles a message once for each of its consumer groups gets a lane for each group.
+        _, first, counts = np.unique(combine(lane, execution.message[events]), return_index=True, return_counts=True)
+        has_groups = np.isin(lane, lane[first[counts > 1]])
+        lane = np.where(has_groups, len(execution.processes) + combine(lane, self.consumer[events]), lane)
+        lost, to = self.find_undelivered()
+
+        def find_early(lane: Array, lost_lane: Array) -> Pairs:
+            """Return the deliveries ahead of a predecessor in their lane, which comes later or is `lost`."""
+            dense = np.unique(lane, return_inverse=True)[1]
+            found = self.build_pairs(events, self._lanes(events, dense).find_latest(self.position[events])[0])
+            found = found.select(self.position[found.other] > self.position[found.event])
+            return join_pairs(found, self._find_overtakers(events, lane, lost, lost_lane))
+
+        check.early = find_early(lane, to)
+        if len(check.early.event):  # FIFO is the same check, with a lane for each sender
+            n = len(execution.processes)
+            check.early_fifo = find_early(
+                lane * n + sender[execution.message[events]], to.astype(np.int64) * n + sender[lost]
+            )
+        check.not_compared["failed"] = len(failures)
+        check.skipped = join_pairs(
+            self._find_overtakers(
+                events, execution.process[events], execution.message[failures], execution.process[failures]
+            ),
+            self._find_overtakers(events, execution.process[events], *self._find_only_received()),
+        )
+        if self.has_ends:
+            found = self.build_pairs(events, self._lanes(events, lane).find_latest(np.nan_to_num(self.end[events]))[0])
+            # Handlers that start in order may still overlap, and end in the wrong order.
+            overlaps = found.select(self._overlap(found.other, found.event))
+            check.not_compared["overlaps"] = len(overlaps.event)
+            check.races = overlaps.select(self.end[overlaps.other] > self.end[overlaps.event])
+        return check
+
+    def _find_only_received(self) -> tuple[Array, Array]:
+        """Return the messages that a receive span fetched and their consumer never handles, and those processes."""
+        execution, send = self.execution, self.paired.send
+        events = np.flatnonzero(_to_mask(pc.equal(self.table["word"], UNHANDLED)) & (execution.message >= 0))
+        events = events[self.order.rank[send[execution.message[events]]] >= 0]
+        return execution.message[events].astype(np.int64), execution.process[events].astype(np.int64)
+
+    def _overlap(self, first: Array, second: Array) -> Array:
+        """Return whether each handler in `first` started before the one in `second`, at its process, and still ran."""
+        is_running = (self.end[first] > self.start[second]) & (self.end[first] > self.start[first])
+        return is_running & (self.position[first] < self.position[second])  # type: ignore[no-any-return]
+
+    def _check_keys(self, chosen: Array) -> OrderCheck:
+        """Check that each consumer handles the messages of each key in causal order, and one at a time."""
+        execution, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
+        events, failures = self.split_failures(chosen[has_key])
+        lane = self._key_lane(self.consumer[events], execution.message[events])
+        check = self._compare(events, lane)
+        # To overtake a message that fails for good is a violation. But only spans show a failure with certainty:
+        # elsewhere, a status may be that of the business object, such as a failed payment.
+        nothing = failures[:0]
+        certain_failures, doubtful_failures = (failures, nothing) if self.has_spans else (nothing, failures)
+        missing, missing_lane = self._find_missing(events, certain_failures)
+        check.early = join_pairs(check.early, self._find_overtakers(events, lane, missing, missing_lane))
+        if len(check.early.event):
+            check.early_fifo = self._find_early_by_sender(check.early, events, lane, missing, missing_lane)
+        doubtful = execution.message[doubtful_failures]
+        check.skipped = join_pairs(
+            self._find_overtakers(events, lane, *self._find_unhandled(chosen)),
+            self._find_overtakers(events, lane, doubtful, self._key_lane(self.consumer[doubtful_failures], doubtful)),
+        )
+        check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures)}
+        # If each message has one handler and the log names no consumers, the processes may be unrecognised replicas.
+        if (
+            not (self.names_consumers or execution.known.any())
+            and np.bincount(execution.message[events]).max(initial=0) == 1
+        ):
+            everywhere = self._lanes(events, self.key[execution.message[events]]).count_pairs()
+            check.not_compared["processes"] = everywhere - check.pairs
+        return check
+
+    def _find_missing(self, events: Array, failures: Array) -> tuple[Array, Array]:
+        """Return the messages that a consumer of `events` certainly lacks (failed or undelivered), and their lanes."""
+        execution = self.execution
+        consumer_of = np.full(len(execution.processes), -1)
+        consumer_of[execution.process[events]] = self.consumer[events]
+        lost, to = self.find_undelivered()
+        matters = (self.key[lost] >= 0) & (consumer_of[to] >= 0)
+        messages = np.concatenate([execution.message[failures], lost[matters]])
+        consumers = np.concatenate([self.consumer[failures], consumer_of[to[matters]]])
+        return messages, self._key_lane(consumers, messages)
+
+    def _find_early_by_sender(
+        self, early: Pairs, events: Array, lane: Array, missing: Array, missing_lane: Array
+    ) -> Pairs:
+        """Return the `early` deliveries that also violate FIFO: check their lanes again, split by sender."""
+        n, sender = len(self.execution.processes), self.sender
+        is_affected = np.isin(lane, lane[np.isin(events, early.event)])
+        events = events[is_affected]
+        lane = lane[is_affected] * n + sender[self.execution.message[events]]
+        overtakers = self._find_overtakers(events, lane, missing, missing_lane * n + sender[missing])
+        found = join_pairs(self._compare(events, lane).early, overtakers)
+        return found.select(np.isin(found.event, early.event))
+
+    def _key_lane(self, consumer: Array, message: Array) -> Array:
+        """Return one lane number for each combination of a consumer and the key of a message."""
+        return consumer.astype(np.int64) * len(self.keys) + self.key[message]  # type: ignore[no-any-return]
+
+    def _find_unhandled(self, chosen: Array) -> tuple[Array, Array]:
+        """Return the messages without destinations that a consumer of their topic never tries, and their lanes."""
+        execution, send = self.execution, self.paired.send
+        # The candidates are sent with a key, and without named destinations.
+        is_open = (send >= 0) & (self.key >= 0) & (execution.known[send] == 0) & (self.order.rank[send] >= 0)
+        is_handled = np.bincount(execution.message[chosen], minlength=len(send)) > 0
+        if self.names_consumers:
+            is_open &= ~is_handled
+        else:  # the log does not say who the replicas are, so another handler of the topic may be one
+            is_open &= ~is_handled | (self.topic >= 0)
+        candidates, messages, lanes = np.flatnonzero(is_open), [Pairs().message], [Pairs().message]
+        if not len(candidates):
+            return candidates, candidates
+        for consumer in np.unique(self.consumer[chosen]):
+            own = execution.message[chosen[self.consumer[chosen] == consumer]]
+            found = candidates[np.isin(self.topic[candidates], self.topic[own]) & ~np.isin(candidates, own)]
+            found = found[np.isin(self.key[found], self.key[own])]
+            messages.append(found)
+            lanes.append(self._key_lane(np.full(len(found), consumer), found))
+        return np.concatenate(messages), np.concatenate(lanes)
+
+    def _compare(self, events: Array, lane: Array) -> OrderCheck:
+        """Compare the handlers in each lane. In the lanes that Spark has found in order, only count the pairs."""
+        lane = np.unique(lane, return_inverse=True)[1]
+        if self.ordered_run is None:
+            return self._compare_handlers(events, lane)
+        process, ordered_run = self.execution.process[events], self.ordered_run[events]
+        is_shared = _has_several_values(lane, process)
+        is_in_order = (ordered_run != NO_ORDERED_RUN) & ~_has_several_values(lane, ordered_run)
+        if self.skew:  # an ordered run may have gaps that are too short to decide between replicas
+            is_in_order &= ~is_shared
+        check = self._compare_handlers(events[~is_in_order], lane[~is_in_order])
+        if is_shared.any():  # `_compare_replicas` sorts all races, and the report takes the first as its example
+            check.races = join_pairs(check.races)
+        # With the processes as owners, a predecessor is returned only if another replica handled it.
+        events, lane, process = events[is_in_order], lane[is_in_order], process[is_in_order]
+        at_other_replica, pairs = self._lanes(events, lane).find_latest(np.zeros(len(events)), process)
+        check.pairs += pairs
+        check.uses_clocks |= bool((at_other_replica >= 0).any())
+        return check
+
+    def _compare_handlers(self, events: Array, lane: Array) -> OrderCheck:
+        """Compare by position within a process, and by the clocks between processes. Lanes are numbered from 0."""
+        process = self.execution.process[events]
+        is_shared = _has_several_values(lane, process)
+        local_lane = combine(lane, process) if is_shared.any() else lane
+        latest, pairs = self._lanes(events, local_lane).find_latest(self.position[events])
+        found = self.build_pairs(events, latest)
+        found = found.select(self.position[found.other] > self.position[found.event])
+        check = OrderCheck(pairs, early=found.select(~self._overlap(found.event, found.other)))  # else it is a race
+        if self.has_ends:
+            found = self._find_running(events, local_lane)
+            check.races = found.select(self._overlap(found.other, found.event))
+        self._record_omissions(check, events, local_lane)
+        if is_shared.any():
+            self._compare_replicas(check, events[is_shared], lane[is_shared])
+            check.pairs -= self._lanes(events[is_shared], local_lane[is_shared]).count_pairs()  # counted twice
+        return check
+
+    def _compare_replicas(self, check: OrderCheck, events: Array, lane: Array) -> None:
+        """Add the findings on the lanes that have several processes, and all their ordered pairs.
+
+        Each handler is compared with the handlers of its causal predecessors at other replicas, by clocks that may
+        differ by `skew`:
+
+        - early: a predecessor starts after this handler has ended, by more than the skew;
+        - in order: this handler starts after all predecessors have ended, by at least the skew;
+        - a race: two handlers overlap by more than the skew;
+        - undecided: all else.
+
+        `found` and `last` have one row for each handler with such a predecessor, in the same order.
+        """
+        start, end, skew, process = self.start, self.end, self.skew, self.execution.process
+        lanes = self._lanes(events, lane)
+        # A handler is early if its predecessor at another replica that starts last does so after its own end.
+        latest, pairs = lanes.find_latest(np.nan_to_num(start[events], nan=-np.inf), process[events])
+        found = self.build_pairs(events, latest)
+        gap = start[found.other] - end[found.event]
+        is_early = (gap > skew) | ((gap == skew) & (end[found.event] > start[found.event]))
+        check.early = join_pairs(check.early, found.select(is_early))
+        check.pairs, check.uses_clocks = check.pairs + pairs, bool(len(found.event))
+        # It is in order if it starts after the end of the predecessor that ends last. All else is a race or unclear.
+        last = self.build_pairs(events, lanes.find_latest(np.nan_to_num(end[events], nan=np.inf), process[events])[0])
+        is_after = (start[last.event] - end[last.other] >= skew) & (start[found.event] > start[found.other])
+        unclear = last.select(~is_after)
+        if self.has_ends:
+            # Handlers of one key must not overlap, even if their messages are not causally ordered.
+            running = join_pairs(self._find_running(events, lane))
+            running = running.select(process[running.event] != process[running.other])
+            for some in (running, unclear):
+                overlap = np.minimum(end[some.other] - start[some.event], end[some.event] - start[some.other])
+                check.races = join_pairs(check.races, some.select(overlap > skew))
+            unclear = join_pairs(unclear, running.select(end[running.other] > start[running.event]))
+        decided = np.concatenate([check.early.event, check.races.event, check.races.other])
+        check.undecided = unclear.select(~np.isin(unclear.event, decided))
+
+    def _find_running(self, events: Array, lane: Array) -> Pairs:
+        """Pair each handler with the one that ends last among those of its lane that start before it."""
+        order = np.lexsort((self.position[events], self.start[events], lane))
+        events, lane = events[order], lane[order]
+        # Ranks by (lane, end) grow from lane to lane, so one running maximum serves all lanes.
+        by_end = np.lexsort((np.nan_to_num(self.end[events]), lane))
+        rank = np.empty(len(events), np.int64)
+        rank[by_end] = np.arange(len(events))
+        latest = np.roll(by_end[np.maximum.accumulate(rank)], 1)
+        return self.build_pairs(events, np.where(np.diff(lane, prepend=-1) == 0, latest, -1))
+
+
+def _has_several_values(lane: Array, values: Array) -> Array:
+    """Return for each entry whether the entries of its lane differ in `values`, such as their processes."""
+    some_value = np.zeros(lane.max(initial=0) + 1, np.int64)
+    some_value[lane] = values
+    is_mixed = np.zeros(len(some_value), bool)
+    is_mixed[lane[some_value[lane] != values]] = True
+    return is_mixed[lane]
+
+
+def _is_one_file(execution: Execution) -> bool:
+    return bool((execution.file == execution.file[0]).all())

@@ -1,0 +1,74 @@
+"""Account for the messages of one key that the check does not compare, because their sends have no causal order.
+
+Example: one pod of a service sends "created" for order 17, and another pod sends "paid" 30 s later. The cause may well
+have passed through a database or a customer, which the log does not show. So a consumer that handles "paid" first
+violates nothing that the log can prove. Such pairs are counted, and the audit is incomplete if one of them is
+*reversed*: handled against the order of its send times, although these lie too far apart for an error of the clocks.
+
+Time is O(n log n) for n deliveries, however many of them share a key.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from ..execution import Array
+from .handler_order import Handlers, OrderCheck, Pairs, join_pairs
+from .ordered_pairs import combine
+from .ordered_runs import find_latest_times
+
+MARGIN_SECONDS = 1.0
+"""By how much two send times must differ, beyond --skew. Synchronised clocks agree within milliseconds, and producers
+buffer for as long, so that closer sends routinely arrive in either order."""
+
+
+def add_unordered_pairs(check: OrderCheck, handlers: Handlers, chosen: Array) -> None:
+    """Add the number of unordered pairs, and the reversed ones, to the check of each key among `chosen` attempts."""
+    message = handlers.execution.message
+    events, _ = handlers.split_failures(chosen[handlers.key[message[chosen]] >= 0])
+    group = combine(handlers.consumer[events], handlers.key[message[events]])
+    sizes = np.bincount(group)
+    ordered = check.pairs + sum(check.not_compared.get(cause, 0) for cause in ("batches", "concurrent"))
+    check.not_compared["unordered"] = max(0, int((sizes * (sizes - 1) // 2).sum()) - ordered)
+    if check.not_compared["unordered"]:
+        found = _find_reversed(handlers, events, group)
+        # A causally ordered pair that is handled in reverse has been reported already.
+        known = np.concatenate([check.early.event, check.undecided.event, check.concurrent.event])
+        check.reversed = found.select(~np.isin(found.event, known))
+
+
+def measure_send_gap(handlers: Handlers, earlier: int, later: int) -> float:
+    """Return the seconds between the sends of two messages."""
+    first, second = handlers.execution.time[handlers.paired.send[[earlier, later]]]
+    return float(second - first) / handlers.unit
+
+
+def _find_reversed(handlers: Handlers, events: Array, group: Array) -> Pairs:
+    """Pair each delivery with one of its group that was sent much earlier, but is handled later."""
+    execution, skew = handlers.execution, handlers.rules.skew * handlers.unit
+    sent = execution.time[handlers.paired.send[execution.message[events]]]
+    events, group, sent = (column[np.isfinite(sent)] for column in (events, group, sent))
+    # A message counts as no older than its causal past, so a wrong clock never puts an effect before its cause.
+    latest = find_latest_times(execution, handlers.paired, handlers.flow)[1][execution.message[events]]
+    limit, process = sent - skew - MARGIN_SECONDS * handlers.unit, execution.process
+
+    def find_last_handled(groups: Array, handled: Array) -> Pairs:
+        return handlers.build_pairs(events, _find_greatest_before(groups, latest, limit, handled[events]))
+
+    local = find_last_handled(combine(group, process[events]), handlers.position)
+    local = local.select(handlers.position[local.other] > handlers.position[local.event])
+    remote = find_last_handled(group, np.nan_to_num(handlers.start, nan=-np.inf))
+    is_later = handlers.start[remote.other] - handlers.start[remote.event] > skew
+    return join_pairs(local, remote.select(is_later & (process[remote.other] != process[remote.event])))
+
+
+def _find_greatest_before(group: Array, time: Array, limit: Array, value: Array) -> Array:
+    """Return for each entry that of its group with the greatest `value` and a `time` below its `limit`; -1 for none."""
+    size = len(group)
+    rank = np.unique(np.concatenate([time, limit]), return_inverse=True)[1]
+    own, wanted = group * 2 * size + rank[:size], group * 2 * size + rank[size:]
+    by_time, by_value = np.argsort(own, kind="stable"), np.lexsort((value, group))
+    # Ranks by (group, value) grow from group to group, so one running maximum serves all groups.
+    greatest = by_value[np.maximum.accumulate(np.argsort(by_value)[by_time])]
+    last = np.searchsorted(own[by_time], wanted) - 1
+    return np.where((last >= 0) & (group[greatest[last]] == group), greatest[last], -1)

@@ -1,0 +1,208 @@
+"""Resolve ambiguous names in a log: which lines refer to the same message, and which processes a destination means.
+
+The analysis needs one id and one send per message, but real logs reuse ids. The id 1 may be sent on two topics (it
+becomes "orders 1"), by two senders or for two keys ("a#1"), or to two destinations: as two messages ("1 to b"), or as
+one multicast logged line by line. `EVENTS` is the table of parsed log lines (see `tables`).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from dataclasses import replace
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from ..execution import Array, Execution, dictionary_encode, execution_from_table
+from ..tables import OTHER, SEND, shorten
+
+BROADCAST_NAMES = ("*", "all", "everyone", "everybody", "broadcast", "others")
+MAX_NAME_COMPARISONS = 1_000_000
+"""The most (destination, process) pairs whose names are compared."""
+
+
+def build_execution(name: str, table: pa.Table, notes: list[str]) -> Execution:
+    """Build an execution from `EVENTS` rows with message ids. Append a note for each reinterpretation of the ids."""
+    table = _prefix_ids_with_channels(_resolve_destinations(table, notes))
+    execution = execution_from_table(name, table)
+    if np.bincount(execution.message[execution.kind == SEND]).max(initial=0) > 1:
+        execution = _split_ids_by_sender(execution, table["sender"], notes)
+        execution = _merge_multicast_lines(_split_ids_by_destination(execution, notes), notes)
+        execution = _split_ids_by_key(execution, table["key"], notes)
+    # If some row gives a message a name for display, that replaces its id.
+    if table["name"].null_count < table.num_rows:
+        rows = np.flatnonzero(np.asarray(pc.is_valid(table["name"])))
+        named = table["name"].take(rows).combine_chunks()
+        messages = pa.array(np.arange(len(execution.messages), dtype=np.int32))
+        indices = pc.index_in(messages, pa.array(execution.message[rows]))
+        execution = replace(execution, messages=pc.coalesce(named.take(indices), execution.messages))
+    return execution
+
+
+def replace_column(table: pa.Table, name: str, column: pa.Array | pa.ChunkedArray) -> pa.Table:
+    """Return the table with new values in column `name`."""
+    return table.set_column(table.schema.get_field_index(name), table.schema.field(name), column)
+
+
+def resolve_process_name(name: str, processes: Collection[str]) -> list[str] | None:
+    """Return the processes that a destination or sender name refers to, or None if it means all processes.
+
+    "b c" means b and c. "Billing" means the container shop-billing-1 if no other process name contains that word.
+    """
+    if name in processes:
+        return [name]
+    if name.lower() in BROADCAST_NAMES:
+        return None
+    if name.split() and all(part in processes for part in name.split()):
+        return name.split()
+    word = re.escape(name.strip().removesuffix(".0")[:200])
+    # A number matches the only number in a name, at its end (2 for "node2"). A word matches a whole part of a name.
+    pattern = re.compile(rf"\D*+{word}$" if word.isdigit() else rf"(?:.*[-_/])?{word}(?:[-_/]|$)", re.IGNORECASE)
+    found = [process for process in processes if pattern.match(process)]
+    return found if len(found) == 1 else [name]
+
+
+def _resolve_destinations(table: pa.Table, notes: list[str]) -> pa.Table:
+    """Return the table with each destination replaced by the processes that it refers to."""
+    processes = set(pc.unique(table["process"]).to_pylist())
+    named = pc.unique(pc.list_flatten(table["destinations"])).to_pylist()
+    unmatched = [name for name in named if name not in processes][: MAX_NAME_COMPARISONS // len(processes)]
+    targets = {name: found for name in unmatched if (found := resolve_process_name(name, processes)) != [name]}
+    if not targets:
+        return table
+    matches = [f"{shorten(name)} for {shorten(to[0])}" for name, to in targets.items() if to and len(to) == 1]
+    if matches:
+        notes.append(f"destinations were matched with processes by their names: {', '.join(matches[:5])}")
+
+    def resolve(names: list[str] | None) -> list[str] | None:
+        found = [targets.get(name, [name]) for name in names or ()]
+        return None if names is None or None in found else [process for some in found for process in some or ()]
+
+    column = table["destinations"]
+    chunks = [pa.array(map(resolve, chunk.to_pylist()), column.type) for chunk in column.chunks]
+    return replace_column(table, "destinations", pa.chunked_array(chunks))
+
+
+def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
+    """Prefix ids with their topic ("orders 17"), unless the ids are unique and receivers name topics differently."""
+    has_only_spans = not table["sequence"].null_count  # their ids are unique
+    if has_only_spans or table["channel"].null_count == table.num_rows:
+        return table
+    is_send, plain = pc.equal(table["kind"], SEND), table["message"]
+    prefixed = pc.coalesce(pc.binary_join_element_wise(table["channel"], plain, " "), plain)
+    # For both forms of id: the lines whose id has a send, and the distinct ids that are sent.
+    matched_plain, matched_prefixed = (
+        pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (plain, prefixed)
+    )
+    sent_plain, sent_prefixed = (pc.count_distinct(ids.filter(is_send)).as_py() for ids in (plain, prefixed))
+    # Bare numbers are probably counted per topic, provided that some receipt still finds its send with the prefix.
+    are_numbers = pc.all(pc.utf8_is_digit(plain)).as_py() and matched_prefixed > pc.sum(is_send).as_py()
+    if matched_prefixed != matched_plain:  # the prefix separates receipts from their sends, so it needs a reason
+        all_have_topics = not table["channel"].filter(pc.is_valid(plain)).null_count
+        if not (all_have_topics and (sent_prefixed > sent_plain or are_numbers)):
+            return table
+    return replace_column(table, "message", prefixed)
+
+
+def _qualify_ids(execution: Execution, form: str, process: Array) -> Execution:
+    """Add each event's entry of `process` (unless -1) to its id: "a#1" if `form` is "from", otherwise "1 to b"."""
+    ids = execution.messages.take(pa.array(execution.message, mask=execution.message < 0))
+    names = execution.processes.take(pa.array(process, mask=process < 0))
+    parts = (names, ids, "#") if form == "from" else (ids, names, " to ")
+    encoded = pc.coalesce(pc.binary_join_element_wise(*parts), ids).dictionary_encode()
+    message = np.array(pc.fill_null(encoded.indices, -1), np.int32)
+    return replace(execution, messages=encoded.dictionary, message=message)
+
+
+def _split_ids_by_sender(execution: Execution, senders: pa.ChunkedArray, notes: list[str]) -> Execution:
+    """If several processes send the same id, tell the messages apart by the sender that each receipt names."""
+    is_send = execution.kind == SEND
+    # Keep any one sender of each id. The id is shared if one of its sends comes from another process.
+    one_sender = np.full(len(execution.messages), -1, np.int32)
+    one_sender[execution.message[is_send]] = execution.process[is_send]
+    is_shared = np.isin(
+        execution.message, execution.message[is_send & (one_sender[execution.message] != execution.process)]
+    )
+    distinct = pc.unique(senders)
+    if not is_shared.any() or len(distinct) * len(execution.processes) > 20 * MAX_NAME_COMPARISONS:
+        return execution
+    numbers = {name: number for number, name in enumerate(execution.processes.to_pylist())}
+    names = distinct.to_pylist()
+    known = [numbers.get((resolve_process_name(name, numbers) or [""])[0], -1) if name else -1 for name in names]
+    sender = np.where(is_send, execution.process, np.array(known)[np.asarray(pc.index_in(senders, distinct))])
+    if (sender[~is_send] < 0).all():
+        return execution
+    notes.append("ids are unique only for each sender, so a message is called SENDER#ID")
+    # A receipt that names no sender belongs to the only sender of its id, if there is just one.
+    is_unnamed = np.asarray(pc.is_null(senders)) & ~is_shared
+    return _qualify_ids(execution, "from", np.where(is_unnamed, one_sender[execution.message], sender))
+
+
+def _split_ids_by_destination(execution: Execution, notes: list[str]) -> Execution:
+    """If a sender numbers its messages per destination, treat one number to two destinations as two messages.
+
+    The evidence for this is a number that recurs for another destination after the sender has sent other numbers.
+    """
+    sends = np.flatnonzero(execution.kind == SEND)
+    are_numbers = pc.all(pc.match_substring_regex(execution.messages, r"(^|#)\d+$")).as_py()
+    if not are_numbers or (np.diff(execution.dest_start)[sends] != 1).any():
+        return execution
+    by_sender = execution.message[sends[np.argsort(execution.process[sends], kind="stable")]]
+    to = execution.process.copy()
+    to[sends] = execution.dest[execution.dest_start[sends]]
+    copies = execution.message[sends].astype(np.int64) * len(execution.processes) + to[sends]
+    never_recurs = 1 + np.count_nonzero(np.diff(by_sender)) == len(np.unique(by_sender))  # equal ids are adjacent
+    is_sent_again = len(np.unique(copies)) < len(sends)  # to the same destination
+    if never_recurs or is_sent_again:
+        return execution
+    notes.append("senders number their messages for each destination apart, so each line is a send of its own")
+    return _qualify_ids(execution, "to", to)
+
+
+def _split_ids_by_key(execution: Execution, keys: pa.ChunkedArray, notes: list[str]) -> Execution:
+    """If one id is sent with several keys, as a version number is, tell the messages apart by their keys."""
+    has_id, is_send = execution.message >= 0, execution.kind == SEND
+    if keys.filter(has_id).null_count:
+        return execution
+    ids = execution.messages.take(pa.array(execution.message, mask=~has_id))
+    names, message = dictionary_encode(pc.binary_join_element_wise(keys, ids, "#"))
+    if len(np.unique(message[is_send])) == len(np.unique(execution.message[is_send])):
+        return execution
+    if (np.isin(execution.message, execution.message[is_send]) & ~np.isin(message, message[is_send])).any():
+        return execution  # deliveries have other keys than their sends
+    notes.append("ids are unique only for each key, so a message is called KEY#ID")
+    return replace(execution, messages=names, message=message)
+
+
+def _merge_multicast_lines(execution: Execution, notes: list[str]) -> Execution:
+    """Merge the lines in which one process sends the same id to several destinations into a single send."""
+    sends = np.flatnonzero(execution.kind == SEND)
+    _, firsts, inverse = np.unique(execution.message[sends], return_index=True, return_inverse=True)
+    first = np.arange(execution.events)  # for each send, the first send of its id
+    first[sends] = sends[firsts[inverse]]
+    send_of = np.repeat(
+        np.arange(execution.events), np.diff(execution.dest_start)
+    )  # for each entry of `dest`, its send event
+    is_merged = np.zeros(execution.events, bool)  # the sends that only add a destination to the first one
+    # Mark each send that is the first to name some destination of its id; any other is a mere repetition.
+    is_merged[send_of[np.unique(first[send_of] * len(execution.processes) + execution.dest, return_index=True)[1]]] = (
+        True
+    )
+    is_merged &= (
+        (first != np.arange(execution.events))
+        & (execution.process == execution.process[first])
+        & (execution.known[first] > 0)
+    )
+    if not is_merged.any():
+        return execution
+    notes.append("lines with which a process sends one id to several destinations were taken as one send")
+    send_of = np.where(is_merged[send_of], first[send_of], send_of)
+    return replace(
+        execution,
+        kind=np.where(is_merged, OTHER, execution.kind).astype(np.int8),
+        message=np.where(is_merged, -1, execution.message).astype(np.int32),
+        dest=execution.dest[np.argsort(send_of, kind="stable")],
+        dest_start=np.concatenate([[0], np.cumsum(np.bincount(send_of, minlength=execution.events))]),
+    )

@@ -1,0 +1,74 @@
+"""Recognise sends that repeat a message id as retries, in logs of events. For spans, see `readers.span_messages`."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from ..execution import Array, Execution
+from ..tables import DELIVER, OTHER, SEND
+
+
+class _Resend(NamedTuple):
+    """A send that repeats an id, the first send of that id, and the delivery in whose handler it is (else None)."""
+
+    event: int
+    first: int
+    handler: int | None
+
+
+def merge_retries(execution: Execution, table: pa.Table) -> tuple[Execution, Array]:
+    """Return the execution without its repeated sends, and a mask of the deliveries that ended in such a send.
+
+    A retry comes from the first sender, or from a handler whose service then gets the message again.
+    """
+    e, failed = execution, np.zeros(execution.events, bool)
+    is_repeated = np.bincount(e.message[e.kind == SEND], minlength=len(e.messages) + 1) > 1  # index -1: no message
+    events = np.flatnonzero(is_repeated[e.message] & ((e.kind == SEND) | (e.kind == DELIVER))).tolist()
+    if not events:
+        return e, failed
+    rows = dict(zip(events, table.select(["key", "service", "message"]).take(events).to_pylist(), strict=True))
+    service = {event: row["service"] or int(e.process[event]) for event, row in rows.items()}
+    last_delivery = {(e.message[event], service[event]): event for event in events if e.kind[event] == DELIVER}
+    kind = e.kind.copy()
+    for event, first, handler in _find_resends(e, events):
+        has_new_destination = not set(_destinations(e, event)) <= set(_destinations(e, first))
+        if has_new_destination or not _is_same_message(rows[first], rows[event]):
+            continue
+        if handler is None:
+            if service[first] == service[event]:
+                kind[event] = OTHER
+        elif last_delivery[e.message[event], service[event]] != handler:  # else the handler only forwards it
+            kind[event], failed[handler] = OTHER, True
+    return replace(e, kind=kind), failed
+
+
+def _find_resends(execution: Execution, events: list[int]) -> list[_Resend]:
+    """Return the sends among `events` that are not the origin of their message."""
+    handlers: dict[tuple[int, int], int] = {}  # the latest delivery by message and process
+    origins: dict[int, int] = {}
+    repeats = []
+    for event in events:
+        message, process = execution.message[event], execution.process[event]
+        if execution.kind[event] == DELIVER:
+            handlers[message, process] = event
+        elif (message, process) in handlers or message in origins:
+            repeats.append((event, message, handlers.get((message, process))))
+        else:
+            origins[message] = event
+    # The line of the origin may come later in the log than that of a repetition.
+    return [_Resend(event, origins[message], handler) for event, message, handler in repeats if message in origins]
+
+
+def _is_same_message(first: dict[str, Any], second: dict[str, Any]) -> bool:
+    """Compare two `EVENTS` rows with one id. A bare number without a key is more likely a counter that starts again."""
+    if not second["key"]:
+        return not str(second["message"]).isdigit()
+    return not first["key"] or first["key"] == second["key"]
+
+
+def _destinations(execution: Execution, send: int) -> list[int]:
+    return list(execution.dest[execution.dest_start[send] : execution.dest_start[send + 1]])

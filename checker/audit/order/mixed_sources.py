@@ -1,0 +1,56 @@
+"""Find the processes that have both spans and logged lines, if the order between the two may decide the verdict.
+
+Nothing shows to which request a line belongs, so that order is unknown. The analysis puts a process's lines after its
+spans, and `concurrency` takes them for a request of their own. `EVENTS` is the table of parsed lines (see `tables`).
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow.compute as pc
+
+from ..execution import Array
+from ..handlers.handler_order import Handlers, Pairs
+from ..tables import OTHER, SEND
+
+
+class MixedProcesses(NamedTuple):
+    """`first_lines` has the first event from a line at each such process. `is_span` has an entry for each event.
+
+    Unless `has_certain_findings`, even an early delivery may rest on the unknown order.
+    """
+
+    first_lines: Array
+    is_span: Array
+    has_certain_findings: bool
+
+    def select_known(self, pairs: Pairs) -> Pairs:
+        """Return the pairs of two spans, or of two lines."""
+        return pairs.select(self.is_span[pairs.event] == self.is_span[pairs.other])
+
+
+def find_mixed_processes(handlers: Handlers) -> MixedProcesses | None:
+    """Return the processes with spans and lines; None if there are none, or no order of the two changes the verdict."""
+    execution, sequence = handlers.execution, handlers.table["sequence"]
+    if sequence.null_count in (0, len(sequence)):
+        return None
+    is_span, is_send = np.asarray(pc.is_valid(sequence)), execution.kind == SEND
+    has_message = (execution.kind != OTHER) & (execution.message >= 0)
+
+    def find_in_both(values: Array, chosen: Array) -> Array:
+        return np.intersect1d(values[chosen & is_span], values[chosen & ~is_span])
+
+    mixed = find_in_both(execution.process, has_message)
+    shares_messages = len(find_in_both(execution.message, has_message)) > 0
+    # Causality passes from lines to spans, or back, only at a mixed process that sends. It counts if it passes back
+    # at a second one, or if a process delivers messages of both kinds. With keys, any two handlers may also race.
+    is_compared = len(mixed) > 1 or len(find_in_both(execution.process, has_message & ~is_send)) > 0
+    passes_causality = is_compared and np.isin(mixed, execution.process[is_send]).any()
+    if not (len(mixed) and (shares_messages or handlers.rules.key or passes_causality)):
+        return None
+    lines = np.flatnonzero(has_message & ~is_span & np.isin(execution.process, mixed))
+    first_lines = lines[np.sort(np.unique(execution.process[lines], return_index=True)[1])]
+    has_threads = bool(handlers.rules.key) or not handlers.is_plain
+    return MixedProcesses(first_lines, is_span, has_threads and not shares_messages)

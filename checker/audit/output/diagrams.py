@@ -1,0 +1,210 @@
+"""Draw space-time diagrams of violations: the messages of a violating pair or crown, their chain, and nearby events.
+
+An excerpt of the log becomes a trace that keeps the log's names, and `render` draws it. A *crown* is a cycle of
+messages in which each send causally precedes a delivery of the next; it rules out synchronous communication.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId
+from precede.checker.core.result import ReceiveEvent, SendEvent
+from precede.checker.core.semantics.event_text import DisplayNames
+from precede.checker.core.trace.data import LOG_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
+from precede.checker.core.trace.file import serialize_trace
+from precede.checker.render import draw_diagram
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.version import TOOL
+from precede.models import Message
+from ..execution import Execution
+from ..matching.message_pairs import EventOrder, Pairing
+from ..order.causal_chains import ViolatingPair, find_smallest_causal_pair, link_pair
+from ..order.crowns import Crown
+from ..order.execution_analysis import link_handlers
+from ..tables import DELIVER, SEND, shorten
+from .documents import DocumentBuilder, format_violation
+
+MAX_CONTEXT_EVENTS = 12
+"""The most events to show in addition to those of the violation itself. Where more lie between these, none is shown:
+the arrows of a busy system would hide the violation, and a part of them would show delivered messages as in transit."""
+MAX_PROCESSES = 12
+MAX_SCANNED_EVENTS = 2000
+
+
+class Scene(NamedTuple):
+    """The subject of a diagram: `process` (-1 for a crown) delivered `message` too early, ahead of the message
+    `before`. `messages` lists all messages of the violation, including those of its causal chains."""
+
+    property: str
+    explanation: str
+    messages: tuple[int, ...]
+    message: int
+    before: int
+    process: int
+    replica: int = -1
+    """The process that delivers `before`, if that is known to be another."""
+
+
+class Diagram(NamedTuple):
+    """A scene as SVG, and as the contents of a trace file that `precede trace html` can turn into a page."""
+
+    svg: str
+    trace: str
+
+
+def draw_diagrams(builder: DocumentBuilder, limit: int) -> list[Diagram]:
+    """Draw at most `limit` diagrams: the smallest pairs and the crown first, then the first early deliveries."""
+    found: list[Diagram] = []
+    for scene in _choose_scenes(builder, limit):
+        if len(found) < limit and (picture := _draw_scene(builder, scene)):
+            found.append(picture)
+    return found
+
+
+def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
+    """Return scenes for the smallest violating pairs, the first `limit` early deliveries, and the crown."""
+    analysis = builder.analysis
+    execution, paired = analysis.execution, analysis.paired
+    if execution is None or paired is None or analysis.order is None:
+        return []
+    pairs: dict[int, ViolatingPair] = {}  # by the early copy
+    for smallest in filter(None, (analysis.causal_pair, analysis.fifo_pair)):  # the headline names the first
+        pairs.setdefault(smallest.early, smallest)
+    for index, copy in enumerate(analysis.early[:limit].tolist()):
+        if copy not in pairs:
+            pairs[copy] = _explain_early_delivery(builder, index)
+    scenes = []
+    for copy, pair in pairs.items():
+        early, text = int(paired.message_of[copy]), format_violation(builder.describe_pair(pair) or {})
+        _, late_delivery = pair.deliveries or (-1, -1)
+        replica = int(execution.process[late_delivery]) if late_delivery >= 0 else -1
+        involved = (pair.late, early, *pair.chain)
+        scenes.append(Scene("CausalOrder", text, involved, early, pair.late, int(paired.to[copy]), replica))
+    if analysis.crown and len(scenes) <= limit:
+        scenes.insert(2, _describe_crown(execution, analysis.crown))  # behind the two smallest pairs
+    return scenes
+
+
+def _explain_early_delivery(builder: DocumentBuilder, index: int) -> ViolatingPair:
+    """Return a message that the early delivery with this index has overtaken, with the chain between them."""
+    analysis, until = builder.analysis, int(builder.delays.until[index])
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    assert execution is not None and paired is not None and order is not None
+    if analysis.held is None:  # the check of handlers has found it
+        return link_handlers(analysis, analysis.check.early, index)
+    if until < 0:  # the overtaken message is never delivered, so it must be searched for
+        return find_smallest_causal_pair(execution, paired, order, analysis.early[index : index + 1])
+    return link_pair(execution, paired, order, int(analysis.early[index]), int(execution.message[until]), False)
+
+
+def _describe_crown(execution: Execution, crown: Crown) -> Scene:
+    names = ", ".join(shorten(execution.message_name(m)) for m in crown.messages[:4])
+    text = f"a crown of {len(crown.messages)}: {names}: the send of each comes before a delivery of the next"
+    involved = tuple(dict.fromkeys([*crown.messages, *(m for chain in crown.chains for m in chain)]))
+    return Scene("Synchronous", text, involved, crown.messages[0], crown.messages[1], process=-1)
+
+
+def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
+    """Draw a scene, or return None if it has too many processes to be legible."""
+    analysis = builder.analysis
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    assert execution is not None and paired is not None and order is not None
+    context = MAX_CONTEXT_EVENTS if analysis.held else 0  # among keys and replicas, other messages only distract
+    involved, events = _select_excerpt(execution, paired, order, scene, context)
+    if not 2 <= len(involved) <= MAX_PROCESSES:
+        return None
+    numbers = {p: i for i, p in enumerate(involved, 1)}
+    try:
+        trace = _build_trace(builder, numbers, events, scene)
+        svg = draw_diagram(trace)
+    except PrecedeError:
+        return None
+    return Diagram(svg, serialize_trace(trace))
+
+
+def _select_excerpt(
+    execution: Execution, paired: Pairing, order: EventOrder, scene: Scene, context: int
+) -> tuple[list[int], list[int]]:
+    """Return the processes and ordered events to draw: those of the scene's messages, and those in between if they
+    are at most `context`."""
+    copies = {m: paired.copies(m) for m in scene.messages}
+    senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
+    receivers = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
+    receivers |= {scene.replica} - {-1}
+    involved = sorted(senders | receivers if len(senders | receivers) <= MAX_PROCESSES else senders)
+    own = [int(paired.send[m]) for m in scene.messages]
+    own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
+    ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})
+    alone = [int(order.events[rank]) for rank in ranks]
+    if ranks[-1] - ranks[0] > MAX_SCANNED_EVENTS:
+        return involved, alone
+    # The context is what the same processes send to each other in between, and the deliveries of that.
+    chosen, sent = set(ranks), set(scene.messages)
+    for rank in range(ranks[0], ranks[-1]):
+        e = int(order.events[rank])
+        m, p = int(execution.message[e]), int(execution.process[e])
+        if rank in chosen or p not in involved:
+            continue
+        if paired.role[e] == SEND and any(d in involved for d in paired.destinations(m)):
+            sent.add(m)
+        elif paired.role[e] != DELIVER or m not in sent:
+            continue
+        chosen.add(rank)
+        if len(chosen) > len(ranks) + context:
+            return involved, alone
+    return involved, [int(order.events[rank]) for rank in sorted(chosen)]
+
+
+def _build_trace(builder: DocumentBuilder, numbers: dict[int, int], events: Sequence[int], scene: Scene) -> Trace:
+    """Convert an excerpt to a trace. `numbers` maps the processes that it shows to their numbers in the trace."""
+    execution, paired = builder.analysis.execution, builder.analysis.paired
+    assert execution is not None and paired is not None
+    # `e`, `m`: an event and a message of the log. `p`, `d`: processes of the trace, from 1. `packets` numbers the
+    # copies in transit by (m, d), and `violated` is the step of the early delivery.
+    ids: dict[int, MessageId] = {}
+    messages: dict[int, Message] = {}
+    packets: dict[tuple[int, int], int] = {}
+    steps: list[TraceStep] = []
+    transmitted, violated = 0, len(events)
+    for e in events:
+        m, p = int(execution.message[e]), numbers[int(execution.process[e])]
+        location, text = f"{builder.files[int(execution.file[e])]}:{execution.line[e]}", execution.event_text(e)
+        here = (TraceState(p, {"log": location} | ({"says": text} if text else {})),)
+        if paired.role[e] == SEND:
+            dests = [numbers[d] for d in paired.destinations(m) if d in numbers]
+            ids[m] = (p, 1 + sum(sender == p for sender, _ in ids.values()))
+            messages[m] = Message(*ids[m], frozenset(dests))
+            sent = []
+            for d in sorted(dests):
+                transmitted += 1
+                packets[m, d] = transmitted
+                sent.append(TracePacket(packets[m, d], p, d, ids[m], None))
+            steps.append(TraceStep(SendEvent(p, frozenset(dests)), messages[m], packets=tuple(sent), states=here))
+        elif (m, p) in packets:
+            step = TraceStep(ReceiveEvent(p, ids[m]), messages[m], packets.pop((m, p)), delivered=((ids[m], p),))
+            steps.append(replace(step, states=here))
+            if (m, p) == (scene.message, numbers.get(scene.process)):
+                violated = len(steps)
+    names = DisplayNames(
+        tuple(shorten(execution.process_name(p)) for p in numbers),
+        {id: shorten(execution.message_name(m)) for m, id in ids.items()},
+    )
+    subject = numbers.get(scene.process), ids.get(scene.message), ids.get(scene.before)
+    last = violated if violated < len(steps) else None
+    return Trace(
+        tool=TOOL,
+        source=LOG_SOURCE,
+        model="an excerpt",
+        title=f"Around a violation in {shorten(builder.analysis.name)}",
+        readings={},
+        bounds=Bounds(processes=len(numbers), sends=max(1, len(ids)), dests="multicast"),
+        scenario=None,
+        violation=Violation(scene.property, scene.explanation, *subject, step=last),
+        initial=(None,) * len(numbers),
+        steps=tuple(steps),
+        names=names,
+    )

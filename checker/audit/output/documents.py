@@ -1,0 +1,284 @@
+"""Convert the analysis of an execution into its JSON document and table rows, using the log's names and line numbers.
+
+The document includes the delay that holding back each early delivery would have caused. A *copy* is a message on its
+way to one destination; it is *early* if it was delivered before a causal predecessor (the *late* message). A *crown* is
+a cycle of messages that rules out synchronous communication.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from math import isfinite
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from ..execution import Array, Execution
+from ..handlers.findings import group_findings, list_keys
+from ..handlers.handler_order import join_pairs
+from ..matching.message_pairs import Pairing
+from ..matching.span_readings import count_uncertain_spans
+from ..order.causal_chains import ViolatingPair
+from ..order.crowns import Crown
+from ..order.execution_analysis import Analysis
+from ..replay.costs import TOO_LARGE_NOTE, compute_costs
+from ..tables import shorten
+
+
+class Delays(NamedTuple):
+    """How long each copy in `Analysis.early` should have waited. `until`: the delivery to wait for (an event, or -1 if
+    it never happens). `events`: the process's events in between. `time`: the duration, NaN if unknown."""
+
+    until: Array
+    events: Array
+    time: Array
+
+
+def compute_delays(analysis: Analysis) -> Delays:
+    """Return how long each early copy would have been held back until all its predecessors were delivered."""
+    execution, paired, (here, until, _) = analysis.execution, analysis.paired, analysis.check.early
+    if execution is None or paired is None or not len(analysis.early):
+        nothing = np.zeros(0, np.int64)
+        return Delays(nothing, nothing, np.zeros(0))
+    is_local = execution.process[until] == execution.process[here]  # the events of two replicas cannot be counted off
+    between = np.where(is_local, paired.position[until] - paired.position[here], 0)
+    time = np.where(until >= 0, execution.time[until] - execution.time[here], np.nan)
+    time = np.where(np.abs(execution.time[here]) > 1e9, time.round(6), time)  # the precision of seconds since 1970
+    return Delays(until, np.where(until >= 0, between, -1), time)
+
+
+def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
+    """Return the `delays` field of an execution's JSON document."""
+    late = delays.events[delays.events >= 0]
+    time = delays.time[np.isfinite(delays.time)]
+    return {
+        "held": len(late),
+        "held_for_ever": int((delays.events < 0).sum()),
+        "events_total": int(late.sum()),
+        "events_most": int(late.max(initial=0)),
+        "time_total": float(time.sum()) if len(time) else None,
+        "time_most": float(time.max()) if len(time) else None,
+    }
+
+
+MAX_VIOLATIONS = 100_000
+SHOWN_VIOLATIONS = 100
+NOTHING_COMPARED: dict[str, Any] = {
+    "ordered_pairs": 0, "not_compared": {}, "compares_clocks": False,
+    "uncertain_spans": 0, "races": 0, "groups": [], "keys": None,
+    "within_key": None, "why_no_pairs": None, "reversed_by_time": 0,
+}  # fmt: skip
+CLOCKS_ONLY_NOTE = (
+    "messages were inferred from vector clocks. An overtaken message does not change its receiver's clock, so "
+    "violations of causal order and of FIFO do not show"
+)
+
+
+class DocumentBuilder:
+    """Builds the JSON document and table rows of one analysed execution. `files` are the names of the logs."""
+
+    def __init__(self, analysis: Analysis, files: Sequence[str]) -> None:
+        self.analysis = analysis
+        self.files = files
+        self.delays: Delays = compute_delays(analysis)
+
+    def document(self, is_long: bool = False) -> dict[str, Any]:
+        """Return one entry of `executions` in the precede-audit JSON format (`support.formats.audit`)."""
+        analysis = self.analysis
+        costs = compute_costs(analysis, is_long)
+        notes = [CLOCKS_ONLY_NOTE] if analysis.by_clocks else list(analysis.notes)
+        if any(cost is None for cost in costs.values()):
+            notes.append(TOO_LARGE_NOTE)
+        return {
+            "execution": analysis.name,
+            "verdict": analysis.verdict,
+            "well_formed": not analysis.problem_counts,
+            "messages_from": "vector clocks" if analysis.by_clocks else "ids",
+            **self._sizes(),
+            "problem_counts": dict(sorted(analysis.problem_counts.items())),
+            "problems": self.problem_rows(),
+            "not_told": dict(sorted(analysis.ambiguities.items())),
+            "early_deliveries": len(analysis.early),
+            "early_before_undelivered": analysis.overtook_undelivered,
+            "early_in_channel": len(analysis.early_fifo),
+            "crown": self._describe_crown(analysis.crown),
+            "causal_pair": self.describe_pair(analysis.causal_pair),
+            "fifo_pair": self.describe_pair(analysis.fifo_pair),
+            "violations": self.violation_rows(SHOWN_VIOLATIONS),
+            "delays": summarise_delays(analysis, self.delays),
+            "control_information": costs,
+            "notes": notes,
+            **self._describe_check(),
+        }
+
+    def _describe_check(self) -> dict[str, Any]:
+        """Return what was compared, and the findings by consumer and topic and by key."""
+        handlers, check, by_likely_key = self.analysis.handlers, self.analysis.check, self.analysis.key_check
+        if handlers is None:
+            return dict(NOTHING_COMPARED)
+        kinds = {"early": check.early, "race": check.races, "undecided": check.undecided}
+        keys = {kind: list_keys(handlers, pairs) for kind, pairs in kinds.items()}
+        decided = {*keys["early"], *keys["race"]}
+        keys["undecided"] += [key for key in self.analysis.doubted_keys if key not in decided]
+        keys["undecided"] = list(dict.fromkeys(keys["undecided"]))
+        within = None
+        if by_likely_key:
+            # No --key was given, but a field looks like a key. Say how much would remain if it were given.
+            involved = np.concatenate([by_likely_key.early.event, by_likely_key.races.other])
+            within = {
+                "early": int(np.isin(check.early.event, involved).sum()),
+                "findings": len(join_pairs(by_likely_key.early, by_likely_key.races).event),
+                "undecided": len(by_likely_key.undecided.event),
+                "unordered": by_likely_key.not_compared["unordered"],
+                "reversed": len(by_likely_key.reversed.event),
+            }
+        return {
+            "ordered_pairs": check.pairs,
+            "why_no_pairs": self.analysis.why_no_pairs,
+            "not_compared": {cause: count for cause, count in check.not_compared.items() if count},
+            "reversed_by_time": len(check.reversed.event),
+            "compares_clocks": check.uses_clocks,
+            "uncertain_spans": count_uncertain_spans(handlers.table),
+            "races": len(check.races.event),
+            "groups": [
+                group for kind, pairs in kinds.items() for group in group_findings(handlers, kind, pairs, self.files)
+            ],
+            "keys": keys if handlers.rules.key else None,
+            "within_key": within,
+        }
+
+    def _sizes(self) -> dict[str, Any]:
+        execution, paired = self.analysis.execution, self.analysis.paired
+        if execution is None or paired is None:
+            processes = 0 if execution is None else len(execution.processes)
+            events = 0 if execution is None else execution.events
+            return {"processes": processes, "events": events, "messages": 0, "copies": 0, "undelivered": 0}
+        # Remote calls carry causality, but do not count as messages.
+        calls = len(self.analysis.handlers.calls) if self.analysis.handlers else 0
+        copies = int((paired.copy_end - paired.copy_start).sum()) - calls
+        return {
+            "processes": len(execution.processes),
+            "events": count_log_events(execution),
+            "messages": int((paired.send >= 0).sum()) - calls,
+            "copies": copies,
+            "undelivered": copies + calls - int(paired.deliveries.sum()),
+        }
+
+    def problem_rows(self) -> list[dict[str, Any]]:
+        """Return the rows of the `PROBLEMS` table, without the execution's name."""
+        return [problem._asdict() | {"file": self.files[problem.file]} for problem in self.analysis.problems]
+
+    def violation_rows(self, limit: int = MAX_VIOLATIONS) -> list[dict[str, Any]]:
+        """Return at most `limit` rows of the `VIOLATIONS` table, without the execution's name."""
+        execution, paired = self.analysis.execution, self.analysis.paired
+        if execution is None or paired is None:
+            return []
+        in_channel = set(self.analysis.early_fifo.tolist()) if len(self.analysis.early) else set()
+        return [
+            self._describe_violation(execution, paired, i, int(copy), int(copy) in in_channel)
+            for i, copy in enumerate(self.analysis.early[:limit])
+        ]
+
+    def _describe_violation(
+        self, execution: Execution, paired: Pairing, i: int, copy: int, is_fifo: bool
+    ) -> dict[str, Any]:
+        here, until = int(self.analysis.check.early.event[i]), int(self.delays.until[i])
+        time = float(self.delays.time[i])
+        return {
+            "early": execution.message_name(int(paired.message_of[copy])),
+            "process": execution.process_name(int(paired.to[copy])),
+            "early_file": self.files[int(execution.file[here])],
+            "early_line": int(execution.line[here]),
+            "late": None if until < 0 else execution.message_name(int(execution.message[until])),
+            "late_line": None if until < 0 else int(execution.line[until]),
+            "fifo": is_fifo,
+            "held_events": None if until < 0 else int(self.delays.events[i]),
+            "held_time": time if isfinite(time) else None,
+        }
+
+    def _describe_event(self, event: int) -> dict[str, Any] | None:
+        execution = self.analysis.execution
+        if event < 0 or execution is None:
+            return None
+        return {
+            "process": execution.process_name(int(execution.process[event])),
+            "file": self.files[int(execution.file[event])],
+            "line": int(execution.line[event]),
+            "text": execution.event_text(event),
+        }
+
+    def describe_pair(self, pair: ViolatingPair | None) -> dict[str, Any] | None:
+        """Return a violating pair, with its events and causal chain, in the precede-audit format."""
+        execution, paired = self.analysis.execution, self.analysis.paired
+        if pair is None or execution is None or paired is None:
+            return None
+        early = int(paired.message_of[pair.early])
+        late_copies = (c for c in paired.copies(pair.late) if paired.to[c] == paired.to[pair.early])
+        first, second = pair.deliveries or (int(paired.delivered[c]) for c in (pair.early, next(late_copies)))
+        return {
+            "late": execution.message_name(pair.late),
+            "early": execution.message_name(early),
+            "process": execution.process_name(int(paired.to[pair.early])),
+            "late_sent": self._describe_event(int(paired.send[pair.late])),
+            "early_sent": self._describe_event(int(paired.send[early])),
+            "early_delivered": self._describe_event(first),
+            "late_delivered": self._describe_event(second),
+            "chain": self._describe_chain(pair.chain, int(paired.send[early])),
+            "smallest": pair.exact,
+        }
+
+    def _describe_chain(self, messages: Sequence[int], last: int) -> list[dict[str, Any]]:
+        """Describe a chain that ends at event `last`: each message with its send and the delivery that continues it."""
+        execution, paired = self.analysis.execution, self.analysis.paired
+        assert execution is not None and paired is not None
+        found = []
+        passed_on = [int(paired.send[m]) for m in messages[1:]] + [last]
+        for m, following in zip(messages, passed_on, strict=False):
+            target = execution.process[following]
+            delivered = next((int(paired.delivered[c]) for c in paired.copies(m) if paired.to[c] == target), -1)
+            found.append(self._describe_send(m) | {"delivered": self._describe_event(delivered)})
+        return found
+
+    def _describe_send(self, m: int) -> dict[str, Any]:
+        execution, paired = self.analysis.execution, self.analysis.paired
+        assert execution is not None and paired is not None
+        return {"message": execution.message_name(m), "sent": self._describe_event(int(paired.send[m]))}
+
+    def _describe_crown(self, crown: Crown | None) -> dict[str, Any] | None:
+        if crown is None:
+            return None
+        links = [
+            self._describe_send(m)
+            | {"chain": self._describe_chain(chain, e), "next_delivered": self._describe_event(e)}
+            for m, chain, e in zip(crown.messages, crown.chains, crown.reached, strict=True)
+        ]
+        return {"size": len(crown.messages), "messages": links, "smallest": crown.exact}
+
+
+def format_violation(pair: dict[str, Any]) -> str:
+    """Return a sentence that explains a result of `DocumentBuilder.describe_pair`."""
+    early, late = _display_name("message", pair["early"]), _display_name("message", pair["late"])
+    sender = _display_name("process", pair["early_sent"]["process"])
+    chain = [_display_name("message", link["message"]) for link in pair["chain"]]
+    if not chain:
+        why = f"which {sender} had sent first"
+    elif chain == [late]:
+        why = f"which {sender} had seen when it sent {early}"
+    elif len(chain) == 1:
+        first = _display_name("process", pair["late_sent"]["process"])
+        why = f"although {first} sent {late} before {chain[0]}, and {sender} had seen {chain[0]} when it sent {early}"
+    else:
+        why = f"although {sender} sent {early} after seeing {chain[-1]}, which causally follows {late}"
+    other = (pair["late_delivered"] or pair)["process"]
+    where = "" if other == pair["process"] else f" at {_display_name('process', other)}"
+    return f"{early} was delivered at {_display_name('process', pair['process'])} before {late}{where}, {why}"
+
+
+def _display_name(noun: str, name: str) -> str:
+    """Shorten a name from the log. Prefix a bare number with `noun`, to tell process 2 from message 2."""
+    return f"{noun} {shorten(name)}" if name.isdecimal() else shorten(name)
+
+
+def count_log_events(execution: Execution) -> int:
+    """Count the events as the log has them: an event that both delivers and sends counts once."""
+    return execution.events if execution.source is None else len(set(execution.source.tolist()))

@@ -1,0 +1,478 @@
+"""The result of an audit (`AuditResult`), as JSON and as text. A *document* is one execution's JSON object.
+
+An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete. A *crown* is a cycle
+of messages that rules out synchronous communication.
+
+This module only formats. `documents` builds the documents, and `support.formats.audit` describes their fields. A
+delivery is *early* if it comes before that of a causal predecessor, the *late* message; a *race* is an overlap of two
+handlers of one key.
+"""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.job_result import JobResult
+from precede.checker.core.trace import Trace
+from precede.checker.core.trace.parser import parse_trace
+from precede.checker.core.trace.values import printable
+from precede.checker.render import chart_of, draw_text
+from precede.checker.render.report import fit_lines, format_table, output_width
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from precede.checker.support.formats.audit import AUDIT
+from precede.checker.support.progress import counted
+from ..execution_audit import AuditOutcome
+from ..handlers.findings import format_finding
+from ..handlers.handler_order import OrderRules
+from ..order.evidence import Evidence
+from ..readers.read_stats import LineTally, format_word_lines
+from ..replay.conformance import FOLLOWS, UNDECIDED
+from ..tables import list_some, shorten
+from .documents import format_violation
+
+WORST_FIRST = ("none", "fifo", "race", "incomplete", "causal", "synchronous")
+VERDICT_LABELS = {
+    "synchronous": "realisable with synchronous communication",
+    "causal": "causally ordered",
+    "fifo": "FIFO, not causally ordered",
+    "none": "neither causally ordered nor FIFO",
+    "race": "handlers of one key overlap",
+    "incomplete": "incomplete",
+}
+VERDICT_STYLES = dict(synchronous="green", causal="green", incomplete="yellow")
+NOT_COMPARED_LABELS = {
+    "replicas": ("pair", "{} at different replicas"),
+    "batches": ("pair", "{} within a batch"),
+    "concurrent": ("pair", "{} that concurrent requests sent at once"),
+    "unordered": ("pair", "{} of one key whose sends have no causal order"),
+    "overlaps": ("handler", "the ends of {} that overlap"),
+    "processes": ("pair", "{} of one key at different processes (if they are replicas, give --field group=NAME)"),
+    "failed": ("message", "{} whose every attempt failed"),
+    "unmatched": ("consumer span", "{} without a producer"),
+    "unhandled": ("receive span", "{} whose message is never handled"),
+    "keyless": ("message", "{} without the key"),
+    "unconsumed": ("send", "{} that no consumer matches"),
+}
+KEY_FINDING_LABELS = {
+    "findings": "early or racing across replicas or handlers",
+    "undecided": "undecided between replicas",
+    "reversed": "against the order of the send times",
+}
+GROUP_NOUNS = {
+    "early": ("early delivery", "early deliveries"),
+    "race": ("race", "races"),
+    "undecided": ("undecided", "undecided"),
+}
+COLUMNS = ("execution", "processes", "events", "messages", "early", "problems", "verdict")
+FORMAT_LABELS = {
+    "ShiViz": "matches of an expression",
+    "clocks": "lines with vector clocks",
+    "OpenTelemetry": "spans, numbered by start time",
+}
+AMBIGUITY_LABELS = {
+    "events that took nothing over": "events whose clock learns nothing from others",
+    "one event sent to several": "events read as a send to several processes",
+    "several messages received in one event": "events read as several receipts",
+    "out of order in the log": "processes whose lines were sorted by their clocks",
+    "first events missing": "processes whose first events are missing",
+    "known before the log begins": "clock entries learnt before the log begins",
+}
+"""Readable labels for those keys of the JSON field `not_told` that do not explain themselves."""
+UNUSABLE_EFFECTS = {
+    "time": "the event counts without",
+    "destinations": "the event counts without",
+    "status": "the record counts as a success (it has a warning, or an unknown word)",
+}
+SPANS_CAVEAT = "work outside the spans, as in a thread pool, is not seen"
+MAX_SHOWN = 20
+MAX_SHOWN_PROBLEMS = 5
+
+Document = dict[str, Any]
+
+
+def build_json_report(result: AuditOutcome) -> Document:
+    """Return the whole audit in the precede-audit JSON format."""
+    worst = next((v for v in WORST_FIRST if result.verdicts.get(v)), "incomplete")
+    return AUDIT.document(
+        verdict="incomplete" if result.exit_code == INCOMPLETE else worst,
+        exit_code=result.exit_code,
+        answer=format_headline(result),
+        doubts=result.doubts,
+        engine=result.engine,
+        verdicts=result.verdicts,
+        executions_total=result.executions,
+        events_total=result.events,
+        problems_total=result.problems,
+        ordered_pairs_total=result.totals["ordered_pairs"],
+        evaluated=result.totals["ordered_pairs"],
+        key=result.rules.key,
+        attempt=result.rules.attempt,
+        skew=result.rules.skew,
+        key_command=format_key_command(result) if result.key_field else None,
+        taken_from_out=result.resumed,
+        notes=result.notes,
+        logs=result.logs,
+        executions=result.documents,
+    )
+
+
+def sort_worst_first(result: AuditOutcome) -> list[Document]:
+    """Return the executions' documents, those with violations and problems first."""
+    return sorted(result.documents, key=severity)
+
+
+def severity(document: Document) -> tuple[int, bool, str]:
+    """Return the key by which the worst execution sorts first."""
+    return WORST_FIRST.index(document["verdict"]), document["well_formed"], document["execution"]
+
+
+def headline_trace(result: AuditOutcome) -> Trace | None:
+    """Return the events around the violation that the headline names, or else around another; None without one."""
+    texts = (text for document in sort_worst_first(result) for text in result.traces.get(document["execution"], ()))
+    return next((parse_trace(json.loads(text)) for text in texts), None)
+
+
+def format_headline(result: AuditOutcome) -> str:
+    """Return the result of the audit in one sentence."""
+    if result.deviation:
+        return printable(f"violated: {_format_conformance(result.deviation)}")
+    if result.exit_code == VIOLATED:
+        worst = sort_worst_first(result)[0]
+        if not worst["causal_pair"]:
+            return f"violated: race: {format_finding('race', worst['groups'][0]['example'])}"
+        return f"violated: {format_violation(worst['causal_pair'])}{_format_share_within_key(result)}"
+    if result.exit_code == INCOMPLETE:
+        return printable(f"incomplete: {result.doubts[0]}")
+    deliveries = counted(result.deliveries, "delivery", "deliveries")
+    if any(document["messages_from"] != "ids" for document in result.documents):
+        caveat = "an overtaken message shows only with message ids"
+        if result.evidence.excuse:
+            caveat += f"; {format_pair_count(result.evidence)}"
+        return f"no violation in the {deliveries} that the clocks show; {caveat}"
+    scope = f" within each `{shorten(result.rules.key)}`" if result.rules.key else ""
+    coverage = format_coverage(result.evidence, result.totals, result.rules)
+    caveat = f"; {SPANS_CAVEAT}" if has_spans(result) else ""
+    return f"holds: causal order{scope}, for the {deliveries} of the log; {coverage}{caveat}"
+
+
+def format_pair_count(evidence: Evidence) -> str:
+    """Return how many ordered pairs a "holds" rests on, and why it needs none if there are none."""
+    text = f"{counted(evidence.pairs, 'ordered pair')} compared"
+    return f"{text}, because {evidence.excuse}" if evidence.excuse else text
+
+
+def format_coverage(evidence: Evidence, totals: Mapping[str, int], rules: OrderRules) -> str:
+    """Return the end of a "holds": how many ordered pairs were compared, on what assumption, and what was not."""
+    text = format_pair_count(evidence)
+    if totals.get("clocks"):
+        text += f", assuming that the replicas' clocks agree within {rules.skew:g} s (--skew)"
+    labels = NOT_COMPARED_LABELS.items()
+    left_out = [label.format(counted(totals[cause], noun)) for cause, (noun, label) in labels if totals.get(cause)]
+    if evidence.pairs and evidence.executions_without_pairs:
+        left_out.append(f"{counted(evidence.executions_without_pairs, 'execution')} without an ordered pair")
+    return f"{text}; not compared: {', '.join(left_out)}" if left_out else text
+
+
+def format_key_command(result: AuditOutcome) -> str:
+    """Return the command that repeats the audit for the field that seems to hold keys."""
+    return printable(f"{result.command} --key {shlex.quote(result.key_field or '')}")
+
+
+def format_key_doubt(result: AuditOutcome) -> str | None:
+    """Return why an audit without --key does not hold although each process is in order; None if there is no reason."""
+    kind = next((kind for kind in KEY_FINDING_LABELS if result.totals[kind]), None)
+    if kind is None:
+        return None
+    what = f"{counted(result.totals[kind], 'delivery', 'deliveries')} of one `{shorten(result.key_field or '')}`"
+    how = KEY_FINDING_LABELS[kind]
+    return f"each process is in order, but not each key ({what} {how}); run {format_key_command(result)}"
+
+
+def _format_share_within_key(result: AuditOutcome) -> str:
+    if not result.key_field:
+        return ""
+    early = counted(result.totals["early_deliveries"], "early delivery", "early deliveries")
+    return f"; {result.totals['early']:,} of {early} within one `{shorten(result.key_field)}`"
+
+
+def further_doubts(result: AuditOutcome) -> list[str]:
+    """Return the reasons for incompleteness that the headline does not mention."""
+    return result.doubts[1:] if result.exit_code == INCOMPLETE else result.doubts
+
+
+def format_summary_row(document: Document) -> list[str]:
+    """Return an execution's cells for the `COLUMNS` of the summary table."""
+    counts = [f"{document[name]:,}" for name in ("processes", "events", "messages", "early_deliveries")]
+    verdict = VERDICT_LABELS[document["verdict"]]
+    if document["messages_from"] != "ids" and document["verdict"] != "incomplete":
+        verdict += " (as far as clocks show)"
+    return [_shorten_path(document["execution"]), *counts, f"{sum(document['problem_counts'].values()):,}", verdict]
+
+
+def format_report(result: AuditOutcome, verbose: bool = False) -> Iterable[Text]:
+    """Return the report: the headline, the diagram, the summary table, each execution's details, and the input read.
+
+    The lines of a violation are wrapped to the width of the output.
+    """
+    lines = _report_lines(result, verbose)
+    return fit_lines(lines) if result.exit_code == VIOLATED else lines
+
+
+def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
+    style = {VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(result.exit_code, "green")
+    yield Text(format_headline(result), style=style)
+    if trace := headline_trace(result):
+        yield from (Text(), *draw_text(chart_of(trace)))
+    yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(result)[:MAX_SHOWN])
+    if result.key_field and not any("--key" in doubt for doubt in result.doubts[:1]):
+        yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
+    if unread := [note.removeprefix("left out: ") for note in result.notes if note.startswith("left out: ")]:
+        more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
+        yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
+    documents = sort_worst_first(result)[:MAX_SHOWN]
+    if documents:
+        yield Text()
+        yield from _format_summary_table(documents, must_fit=result.exit_code == VIOLATED)
+    if result.executions > MAX_SHOWN:
+        counts = (f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count)
+        yield Text(f"  ... in all {', '.join(counts)}")
+    is_spans = has_only_spans(result)
+    for document in documents:
+        lines = [*format_findings(document, verbose, is_spans), *format_remarks(document, MAX_SHOWN_PROBLEMS)]
+        lines += _format_costs(document) if verbose else ()
+        if lines:
+            yield Text()
+            yield Text(_shorten_path(document["execution"]), style="bold")
+            yield from (Text(printable(f"  {line}")) for line in lines)
+    yield Text()
+    yield from (Text(printable(line)) for line in format_read_stats(result, MAX_SHOWN))
+
+
+def _format_summary_table(documents: list[Document], must_fit: bool) -> list[Text]:
+    """Return a row for each execution. With `must_fit`, a table that is too wide has its verdicts on separate lines."""
+    counts: list[list[Any]] = []
+    verdicts = []
+    for document in documents:
+        *cells, verdict = format_summary_row(document)
+        counts.append(cells)
+        verdicts.append(Text(verdict, style=VERDICT_STYLES.get(document["verdict"], "bold red")))
+    numeric = range(1, len(COLUMNS) - 1)
+    rows = ([*cells, verdict] for cells, verdict in zip(counts, verdicts, strict=True))
+    table = format_table([COLUMNS, *rows], right=numeric)
+    if not must_fit or max(line.cell_len for line in table) <= output_width():
+        return table
+    heading, *count_lines = format_table([COLUMNS[:-1], *counts], right=numeric)
+    table = [heading]
+    for line, styled in zip(count_lines, verdicts, strict=True):
+        table += [line, Text.assemble("    ", styled)]
+    return table
+
+
+def format_read_stats(result: AuditOutcome, limit: int) -> Iterator[str]:
+    """Yield lines on at most `limit` logs, on the engine, and the notes."""
+    yield from format_logs_read(result.logs, limit)
+    if has_spans(result) and result.exit_code != HOLDS:  # else the headline says it
+        yield SPANS_CAVEAT
+    if result.engine != "one process":
+        yield f"audited by {result.engine}"
+    if result.resumed:
+        yield f"{counted(result.resumed, 'execution')} taken from --out"
+    yield from (f"note: {note[:300]}" for note in result.notes[:limit])
+
+
+def format_logs_read(logs: list[Document], limit: int) -> Iterator[str]:
+    """Yield lines on at most `limit` logs: their format, their fields, and everything that was ignored."""
+    for log in logs[:limit]:
+        meanings = log["fields"].items()
+        renamed = [
+            f"`{shorten(name)}` as {meaning.replace('_', ' ')}"
+            for meaning, names in meanings
+            for name in names
+            if name != meaning and meaning not in ("content", "details")  # these may be many, and seldom matter
+        ]
+        fields = f", with {', '.join(renamed)}" if renamed else ""
+        format = FORMAT_LABELS.get(log["format"], log["format"])
+        yield f"read {_shorten_path(log['file'])} as {format}: {counted(log['events'], 'event')}{fields}"
+        if log["ignored_fields"]:
+            yield f"  fields not used: {', '.join(map(shorten, log['ignored_fields'][:MAX_SHOWN]))}"
+        if log["passed_over"]["count"]:
+            yield f"  passed over: {LineTally(**log['passed_over'])}"
+        if log["without_kind"]["count"]:
+            yield f"  without a kind, so taken as local events: {LineTally(**log['without_kind'])}"
+        if log["other_words"]:
+            words = {word: LineTally(**lines) for word, lines in log["other_words"].items()}
+            yield f"  taken as neither send, receipt nor delivery: {format_word_lines(words)}"
+        for name, lines in log["unusable_fields"].items():
+            effect = UNUSABLE_EFFECTS.get(name, "the record is not compared")
+            yield f"  unusable {name}, so {effect}: {LineTally(**lines)}"
+    if len(logs) > limit:
+        yield f"... and {counted(len(logs) - limit, 'more log')}; --json has all"
+
+
+def has_spans(result: AuditOutcome) -> bool:
+    """Return whether some log consists of spans."""
+    return any(log["format"] == "OpenTelemetry" for log in result.logs)
+
+
+def has_only_spans(result: AuditOutcome) -> bool:
+    """Return whether every log consists of spans, whose times are in seconds and whose locations are not lines."""
+    return {log["format"] for log in result.logs} == {"OpenTelemetry"}
+
+
+def format_log_duration(duration: float, is_spans: bool) -> str:
+    """Return a difference of two times of a log, with its unit where the format defines one."""
+    return f"{duration:g} s" if is_spans else f"{duration:g} in the log's time"
+
+
+def format_findings(document: Document, verbose: bool = True, is_spans: bool = False) -> Iterator[str]:
+    """Yield the model's conformance verdict, the smallest counterexamples, and the findings by consumer and topic."""
+    crown, causal, fifo = document["crown"], document["causal_pair"], document["fifo_pair"]
+    if document.get("model"):
+        yield _format_conformance(document["model"])
+    if causal:
+        legend = " (FILE:N is the Nth span by start time)" if is_spans else ""
+        yield f"not causal; the smallest example{legend}:"
+        yield from (f"  {line}" for line in _format_counterexample(causal))
+    if fifo and any(fifo[part] != causal[part] for part in ("early", "late", "process")):
+        yield f"not FIFO: {format_violation(fifo)} ({format_location(fifo['early_delivered'])})"
+    if crown and verbose:
+        names = [f"{shorten(link['message'])} ({format_location(link['sent'])})" for link in crown["messages"]]
+        yield f"not synchronous: {crown['size']} messages cross each other: {list_some(names, 4)}"
+    if causal:
+        yield _format_early_deliveries(document, is_spans)
+    yield from _format_groups(document)
+
+
+def _format_early_deliveries(document: Document, is_spans: bool) -> str:
+    """Return how many deliveries were early, and what it would have cost to hold them back."""
+    text = f"{counted(document['early_deliveries'], 'delivery', 'deliveries')} too early"
+    if lost := document["early_before_undelivered"]:
+        text += f", {lost:,} of them before a message that is never delivered"
+    delays = document["delays"]
+    if delays["events_total"]:
+        text += f"; holding back would have cost {counted(delays['events_total'], 'event')} of delay"
+        if delays["time_total"] is not None:
+            text += f", {format_log_duration(delays['time_total'], is_spans)}"
+    return text
+
+
+def _format_counterexample(pair: Document) -> Iterator[str]:
+    """Yield the events from the send of the overtaken message to its delivery."""
+    steps = [(pair["late_sent"], "sends", pair["late"])]
+    for link in pair["chain"]:
+        if link["sent"] != pair["late_sent"]:
+            steps.append((link["sent"], "sends", link["message"]))
+        steps.append((link["delivered"], "delivers", link["message"]))
+    steps += [(pair["early_sent"], "sends", pair["early"]), (pair["early_delivered"], "delivers", pair["early"])]
+    steps.append((pair["late_delivered"], "only now delivers", pair["late"]))
+    for event, verb, name in steps:
+        if event:
+            yield f"{format_location(event)}: {shorten(event['process'])} {verb} {shorten(name)}"
+    if not pair["late_delivered"]:
+        yield f"the log has no delivery of {shorten(pair['late'])} at {shorten(pair['process'])}"
+
+
+def _format_groups(document: Document) -> Iterator[str]:
+    """Yield the count and one example for each consumer and topic, and then the keys."""
+    for group in document["groups"][:MAX_SHOWN]:
+        topic = f", topic {shorten(group['topic'])}" if group["topic"] else ""
+        yield f"{shorten(group['consumer'])}{topic}: {counted(group['count'], *GROUP_NOUNS[group['kind']])}"
+        yield f"  {format_location(group['example'])}: {format_finding(group['kind'], group['example'])}"
+    if len(document["groups"]) > MAX_SHOWN:
+        yield "... --json has more groups"
+    for kind, keys in (document["keys"] or {}).items():
+        if keys:
+            label = {"early": "violated", "race": "racing"}.get(kind, kind)
+            names = list_some([shorten(key) for key in keys], MAX_SHOWN, "... (--json has all)")
+            yield f"{counted(len(keys), 'key')} {label}: {names}"
+
+
+def _format_conformance(model: Document) -> str:
+    if model["verdict"] == FOLLOWS:
+        return f"the log follows {model['name']}: {model['explanation']}"
+    where = f" ({format_location(model)})" if model["file"] else ""
+    if model["verdict"] == UNDECIDED:
+        return f"the log was not compared with {model['name']}: {model['explanation']}{where}"
+    return f"the log does not follow {model['name']}: {model['verdict']}: {model['explanation']}{where}"
+
+
+def format_location(event: Document) -> str:
+    """Return an event's source location, such as "shop.log:17"."""
+    return f"{_shorten_path(event['file'])}:{event['line']}"
+
+
+def _shorten_path(path: str) -> str:
+    return printable(path if len(path) <= 80 else f"...{path[-77:]}")
+
+
+def format_remarks(document: Document, limit: int) -> Iterator[str]:
+    """Yield at most `limit` problems of an execution, followed by its notes."""
+    for problem in document["problems"][:limit]:
+        yield f"{format_location(problem)}: {problem['code']}: {problem['text'][:300]}"
+    if left := sum(document["problem_counts"].values()) - min(limit, len(document["problems"])):
+        yield f"... and {counted(left, 'more problem')}"
+    if document["undelivered"]:
+        yield f"not delivered when the log ends: {document['undelivered']:,} of {document['copies']:,} copies"
+    if unordered := document["not_compared"].get("unordered"):
+        noun, label = NOT_COMPARED_LABELS["unordered"]
+        yield f"not compared: {label.format(counted(unordered, noun))}"
+    if document["not_told"]:
+        parts = (f"{AMBIGUITY_LABELS.get(name, name)}: {count:,}" for name, count in document["not_told"].items())
+        yield f"where the clocks leave messages unclear: {'; '.join(parts)}"
+    yield from (f"note: {note}" for note in document["notes"])
+
+
+def _format_costs(document: Document) -> Iterator[str]:
+    costs = {name: cost for name, cost in document["control_information"].items() if cost and cost["copies"]}
+    if costs:
+        parts = (f"{name} {cost['bytes_mean']:.1f} (largest {cost['bytes_most']:,})" for name, cost in costs.items())
+        yield f"bytes that an algorithm would add to a packet, on average: {', '.join(parts)}"
+
+
+class AuditResult(JobResult):
+    """The verdict on some logs; true if it `holds`. `details` is None after `follow`, which has only lines of text."""
+
+    def __init__(
+        self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False
+    ) -> None:
+        self._exit_code, self.details, self._followed = exit_code, details, list(followed)
+        self._verbose = verbose
+
+    @property
+    def exit_code(self) -> int:
+        """12 if causal order or the model is violated, 3 if not everything could be checked, else 0."""
+        return self._exit_code
+
+    @property
+    def holds(self) -> bool:
+        """Whether every log was understood, and no violation was found."""
+        return self.exit_code == HOLDS
+
+    def __bool__(self) -> bool:
+        return self.holds
+
+    @property
+    def keys(self) -> dict[str, list[str]]:
+        """With `key`: the keys with an "early" delivery, with a "race", and with an "undecided" order."""
+        found = [document["keys"] for document in self.details.documents if document["keys"]] if self.details else []
+        return {kind: list(dict.fromkeys(key for keys in found for key in keys[kind])) for kind in GROUP_NOUNS}
+
+    @property
+    def trace(self) -> Trace | None:
+        """The events around one violation of causal order, as a run; None without one, and after `follow`."""
+        return headline_trace(self.details) if self.details else None
+
+    def lines(self) -> Iterable[Text | str]:
+        """Return the verdict, a table of the executions, the details of each, and how the logs were read."""
+        return format_report(self.details, self._verbose) if self.details else self._followed
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede audit`. Raises UsageError after `follow`."""
+        if self.details is None:
+            raise UsageError("an audit with follow has no JSON, since that needs the whole log")
+        return build_json_report(self.details)

@@ -1,0 +1,280 @@
+"""Statistics on how much of each log the readers understood, and detection of files that form one execution.
+
+A *doubt* is a message that explains why the audit cannot conclude that causal order holds, and how to fix that.
+
+For example, if half of the lines of a log were skipped, "no violation" would mean little. `LogSurvey` counts the parsed
+lines (`EVENTS`, see `tables`) of each log into a `ReadStats`, whose `doubts` then make the verdict "incomplete".
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from precede.checker.spark.remote_files import LogPath
+from precede.checker.spark.storage import StoragePath
+from precede.checker.support.errors import UsageError
+from ..tables import BROKEN, IGNORED, OTHER, SEND, UNCLEAR, UNUSABLE_BITS, list_some, shorten
+from .detection import SPANS, escape_name
+from .fields import LINE, FieldLayout, to_string, unknown_field_error
+from .sequence_fields import guess_sequence_field
+from .sources import Log, ReadOptions
+
+STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution", "key"]
+MAX_LISTED_LINES = 5
+MAX_WORDS = 20
+ONE_PROCESS_HINT = "all events are of one process; name the field that tells processes apart with --field process=NAME"
+
+
+@dataclass
+class LineTally:
+    """The number of log lines in one category, and the first few line numbers."""
+
+    count: int = 0
+    first: list[int] = field(default_factory=list)
+
+    def add(self, lines: Any) -> None:
+        """Add an array of line numbers to the tally."""
+        self.count += len(lines)
+        self.first = sorted([*self.first, *np.sort(lines)[:MAX_LISTED_LINES].tolist()])[:MAX_LISTED_LINES]
+
+    def __str__(self) -> str:
+        more = f" and {self.count - len(self.first):,} more" if self.count > len(self.first) else ""
+        noun = "lines" if self.count > 1 else "line"
+        return f"{noun} {', '.join(map(str, self.first))}{more}"
+
+
+@dataclass
+class ReadStats:
+    """Counts for one log.
+
+    `broken` lines look like events but cannot be parsed, and `skipped` lines do not look like events. `unknown` holds
+    the unrecognised verbs of events with a message id; `other` holds the remaining verbs that mean neither send,
+    receipt nor delivery. `unusable` has, for each optional field, the lines in which its value could not be used.
+    """
+
+    log: Log
+    events: int = 0
+    messages: int = 0
+    """The number of sends, receipts and deliveries."""
+    sends: int = 0
+    broken: int = 0
+    keys: int = 0
+    """The number of events with a key."""
+    without_kind: LineTally = field(default_factory=LineTally)
+    skipped: LineTally = field(default_factory=LineTally)
+    unknown: dict[str, LineTally] = field(default_factory=dict)
+    other: dict[str, LineTally] = field(default_factory=dict)
+    unusable: dict[str, LineTally] = field(default_factory=dict)
+    processes: set[str] = field(default_factory=set)
+    """At most two process names from each batch: enough to tell whether the log has only one process."""
+    executions: set[str] = field(default_factory=set)
+    """Execution names, collected only while the log has a single process."""
+
+    def add(self, rows: pa.Table | pa.RecordBatch) -> None:
+        """Count a batch of `EVENTS` rows from this log."""
+        kinds, lines = np.asarray(rows["kind"]), np.asarray(rows["line"])
+        self.events += int((kinds >= OTHER).sum())
+        self.sends += int((kinds == SEND).sum())
+        self.keys += len(kinds) - rows["key"].null_count
+        self.broken += int((kinds == BROKEN).sum())
+        is_other = (kinds == OTHER) | (kinds == UNCLEAR)
+        # The kinds from OTHER on are events; those below are broken or skipped lines.
+        self.messages += int(((kinds > OTHER) & ~is_other).sum())
+        if self.log.form.layout.sampled_fields("kind") and not self.log.form.layout.sampled_fields("clock"):
+            self.without_kind.add(lines[is_other & np.asarray(pc.is_null(rows["word"]))])
+        self.skipped.add(lines[kinds == IGNORED])
+        # Collect the verbs that the vocabulary does not know, with their lines.
+        for kind, words in ((UNCLEAR, self.unknown), (OTHER, self.other)):
+            kind_words = rows["word"].filter(kinds == kind)
+            for word in pc.unique(kind_words).drop_null()[:MAX_WORDS].to_pylist():
+                is_plain = word.lower() == "other" or self.log.form.layout.words.kind(word)
+                if not is_plain and (word in words or len(words) < MAX_WORDS):
+                    has_word = np.asarray(pc.fill_null(pc.equal(kind_words, word), False))
+                    words.setdefault(word, LineTally()).add(lines[kinds == kind][has_word])
+        unusable = np.where(kinds >= OTHER, np.asarray(pc.fill_null(rows["unusable"], 0)), 0)
+        for name, bit in UNUSABLE_BITS.items():
+            if (unusable & bit).any():
+                self.unusable.setdefault(name, LineTally()).add(lines[unusable & bit > 0])
+        if len(self.processes) < 2:
+            self.processes.update(pc.unique(rows["process"]).drop_null()[:2].to_pylist())
+            self.executions.update(pc.unique(rows["execution"]).to_pylist())
+
+    @property
+    def is_mostly_unread(self) -> bool:
+        """Whether at least half of the lines were skipped or have no event kind, and may be events."""
+        form = self.log.form
+        if form.layout.has_other_output:
+            return False
+        understood = form.lines_per_event * (self.events + self.broken - self.without_kind.count)
+        return self.skipped.count + self.without_kind.count >= max(1, understood)
+
+    def doubts(self) -> Iterator[str]:
+        """Yield each reason why this log cannot support a verdict of "holds", with advice on how to fix it."""
+        layout, name = self.log.form.layout, self.log.path.name
+        if self.log.format == SPANS:
+            return
+        if layout.examples and layout.missing and not self.messages:
+            yield f"{name}: {_advise_on_missing_fields(layout)}"
+        elif self.is_mostly_unread:
+            advice = "describe their events with --field or --parser, or remove them if they are none"
+            yield f"{name}: half of the lines or more were passed over; {advice}"
+        elif not self.events + self.broken:
+            yield f"{name}: no event was read from this file; leave it out if it is no log"
+        if self.unknown:
+            advice = "say what they mean with --send, --receive, --deliver or --other"
+            yield f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; {advice}"
+        yield from (f"{name}: {doubt}" for doubt in layout.doubts)
+
+    def as_json(self, file: str) -> dict[str, Any]:
+        """Return this log's entry in the `logs` list of the precede-audit JSON format."""
+        layout = self.log.form.layout
+        return {
+            "file": file,
+            "format": self.log.format,
+            "events": self.events,
+            "fields": {meaning: names for meaning in layout.fields if (names := layout.sampled_fields(meaning))},
+            "ignored_fields": list(layout.ignored),
+            "passed_over": vars(self.skipped),
+            "without_kind": vars(self.without_kind),
+            "unknown_words": {word: vars(lines) for word, lines in self.unknown.items()},
+            "other_words": {word: vars(lines) for word, lines in self.other.items()},
+            "unusable_fields": {name: vars(lines) for name, lines in self.unusable.items()},
+        }
+
+
+def suggest_sequence(all_stats: Sequence[ReadStats]) -> str | None:
+    """Return the advice to use --sequence, if the logs have no send, but a field that looks like a position."""
+    if any(stats.sends or LINE in stats.log.form.layout.examples for stats in all_stats):  # its text may have sends
+        return None
+    name = next(filter(None, (guess_sequence_field(stats.log.form.layout.examples) for stats in all_stats)), None)
+    if name is None:
+        return None
+    option = f"--sequence {shlex.quote(shorten(name))}"
+    return f"the log has no sends; to check that `{shorten(name)}` rises at each consumer, give {option}"
+
+
+def _advise_on_missing_fields(layout: FieldLayout) -> str:
+    """Say which options would name the missing fields, or which data the log lacks if no field is left for them."""
+    if layout.has_sequence:
+        return "its first records lack the field of --sequence; leave this file out if it is no consumer's log"
+    data = {"process": "who logs it", "kind": "whether it sends or delivers", "message": "the id of its message"}
+    needs = " and ".join(data[meaning] for meaning in layout.missing)
+    unused = [name for name in layout.ignored if not isinstance(layout.examples[name], dict | list)]
+    if "resourceSpans" in layout.examples:
+        return "spans are wrapped in the records of another log; extract them first, for Docker with `jq -j .log`"
+    texts = {name: value for name, value in layout.examples.items() if isinstance(value, str) and " " in value}
+    if "kind" in layout.missing and (prose := next((n for n in texts if layout.words.find_verb(texts[n])), None)):
+        where = "the lines" if prose == LINE else f"`{shorten(prose)}`"
+        groups = "(?<host>...), (?<kind>...) and (?<message>...); add groups for any channel, partition, time and key"
+        return f"events seem to be in the text of {where} (`{shorten(texts[prose])}`); give --parser with {groups}"
+    lists = (name for name, value in layout.examples.items() if isinstance(value, list))
+    if pages := next((name for name in lists if layout.words.find_verb(to_string(layout.examples[name]))), None):
+        advice = "save each JSON document as a file, and audit them with --together NAME and without --follow"
+        return f"events seem to be in the list `{shorten(pages)}`; {advice}"
+    if len(unused) < len(layout.missing):
+        return f"data is missing: each event must say {needs}; the log has only {_list_names(layout.examples)}"
+    options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
+    examples = ", ".join(f"{shorten(n)}={shorten(to_string(layout.examples[n]))[:20]}" for n in unused[:12])
+    words = ", with --send WORD --deliver WORD" if "kind" in layout.missing else ""
+    advice = f"give {options}{words} if one of these fields does, else the log lacks that"
+    return f"each event must say {needs}: {advice}: {examples}"
+
+
+def _list_names(names: Iterable[str]) -> str:
+    return ", ".join([shorten(name) for name in names if not name.startswith("(")][:12])
+
+
+def format_word_lines(words: dict[str, LineTally]) -> str:
+    """Format words with their line numbers, such as "`ack` (lines 3, 7)"."""
+    return ", ".join(f"`{shorten(word)}` ({lines})" for word, lines in words.items())
+
+
+def collect_read_stats(logs: Sequence[Log], batches: Iterable[pa.RecordBatch]) -> list[ReadStats]:
+    """Return the statistics of each log. `batches` hold the `STATS_COLUMNS` of all `EVENTS` rows, in any order."""
+    all_stats = [ReadStats(log) for log in logs]
+    for batch in batches:
+        files = pc.unique(batch["file"]).to_pylist()
+        for file in files:
+            all_stats[file].add(batch if len(files) == 1 else batch.filter(pc.equal(batch["file"], file)))
+    return all_stats
+
+
+def join_per_process_logs(all_stats: Sequence[ReadStats]) -> dict[str, str]:
+    """Map execution names to a shared name where several files each hold one process and their paths differ only in
+    that process's name. For example, gov/a-Log.txt and gov/b-Log.txt become gov/*-Log.txt."""
+    groups: dict[str, list[ReadStats]] = {}
+    for stats in all_stats:
+        if len(stats.processes) == 1:
+            for pattern in _path_patterns(stats.log.place, next(iter(stats.processes))):
+                groups.setdefault(pattern, []).append(stats)
+    names: dict[str, str] = {}
+    for pattern, group in sorted(groups.items(), key=lambda item: -len(item[1])):
+        # The largest groups come first and keep their files. Each file of a group must have a different process.
+        if 1 < len(group) == len({process for stats in group for process in stats.processes}):
+            for stats in group:
+                default = stats.log.default
+                # Rename only the executions that are named after their file: "FILE" or "FILE: PART".
+                for name in (name for name in stats.executions if f"{name}: ".startswith(f"{default}: ")):
+                    names.setdefault(name, pattern + name.removeprefix(default))
+    return names
+
+
+def _path_patterns(path: LogPath | StoragePath, process: str) -> set[str]:
+    """Return the path with `*` in place of the process's name or number (node2.log may be the log of P2)."""
+    text = escape_name(path.as_posix() if isinstance(path, Path) else str(path))
+    number = process[len(process.rstrip("0123456789")) :]
+    found = (m for name in (process, number) if name for m in re.finditer(re.escape(name), text, re.IGNORECASE))
+    patterns = {f"{text[: match.start()]}*{text[match.end() :]}" for match in found}
+    return patterns | ({re.sub("[0-9a-f]{64}", "*", text)} - {text})  # Docker names a log by its container's id
+
+
+def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
+    """Yield a doubt if files that hold one process each were checked as separate executions."""
+    single = (s for s in all_stats if len(s.processes) == 1 and s.log.format != SPANS)
+    lone_logs = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
+    if lone_logs and len({stats.log.default for stats in all_stats}) > 1:
+        names = list_some([log.path.name for log in lone_logs], 3)
+        yield f"single-process files were checked separately ({names}); if they are one run, give --together NAME"
+
+
+@dataclass
+class LogSurvey:
+    """The read statistics of all logs, and the shared names of executions that span several files."""
+
+    logs: Sequence[Log]
+    options: ReadOptions
+    stats: list[ReadStats] = field(default_factory=list)
+    joined: dict[str, str] = field(default_factory=dict)
+    """Maps the execution name of each one-process file to the name that it shares with the other files."""
+
+    def count(self, batches: Iterable[pa.RecordBatch]) -> frozenset[int]:
+        """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood.
+
+        Raises UsageError if no event has the field of --key.
+        """
+        return self.adopt(collect_read_stats(self.logs, batches))
+
+    def adopt(self, all_stats: list[ReadStats]) -> frozenset[int]:
+        """Like `count`, for statistics that were collected elsewhere."""
+        self.stats = all_stats
+        if (key := self.options.fields.get("key")) and not any(stats.keys for stats in self.stats):
+            if any(log.form.layout.sampled_fields("key") for log in self.logs):
+                raise UsageError(f"--key {shorten(key)}: no send or delivery has this field")
+            raise unknown_field_error("key", key, (name for log in self.logs for name in log.form.layout.examples))
+        self.joined = {} if self.options.together else join_per_process_logs(self.stats)
+        return frozenset(stats.log.number for stats in self.stats if any(stats.doubts()))
+
+    def doubts(self) -> list[str]:
+        """Return every reason why these logs cannot support a verdict of "holds", each with advice."""
+        read = [stats for stats in self.stats if stats.log.path not in self.options.left_out]
+        own = [doubt for stats in read for doubt in stats.doubts()]
+        return [*own, *single_process_doubts(self.stats, self.joined), *self.options.doubts]

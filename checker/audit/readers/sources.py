@@ -1,0 +1,349 @@
+"""Find the log files that the user named, detect the format of each, and read all their events into one table.
+
+An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete.
+
+`find_logs` turns paths into `Log` objects, and `read_all` reads them into `tables.EVENTS`. An unreadable file that the
+user named is an error. One that was only found in a folder is left out: with a doubt if it is named like a log, else
+with a note.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import sys
+import tempfile
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import dataclass, field, replace
+from functools import reduce
+from pathlib import Path, PurePath
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from precede.checker.spark.hdfs import COPY_CHUNK_BYTES, HdfsPath
+from precede.checker.spark.remote_files import LogPath, RemoteFolder, locate, to_pure_path
+from precede.checker.spark.storage import StoragePath
+from precede.checker.support.errors import EnvironmentProblem
+from ..tables import EVENTS, IGNORED
+from . import encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz, spans
+from .detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
+from .fields import unknown_field_error
+from .records import Entry, build_events_table
+from .span_files import NO_SPANS, SpanFile, read_span_file
+from .span_graph import SpanGraph
+from .span_positions import build_position_events
+from .span_survey import SpanFacts, SpanSurvey
+
+__all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
+
+MAX_LOGS = 100_000
+LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet", ".gz", ".txt", ".out"}
+NON_LOG_SUFFIXES = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
+"""Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
+SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
+APPLE_DOUBLE = b"\0\5\x16\7"
+
+
+@dataclass(frozen=True)
+class Log:
+    """A log file. `number` is its index, and `default` names the execution of events that name none.
+
+    `inside`: it was found in a folder. `original`: its location on HDFS, if `path` is a copy.
+    """
+
+    path: LogPath
+    number: int
+    form: LogFormat
+    default: str
+    inside: bool = False
+    original: HdfsPath | None = None
+    events: pa.Table | None = field(default=None, compare=False)
+    """The `EVENTS` rows of a log of spans, which is read together with the others."""
+
+    @property
+    def place(self) -> LogPath | StoragePath:
+        """The log's original location; `path` may be a temporary copy."""
+        return self.original or self.path
+
+    @property
+    def format(self) -> str:
+        """The name of the log's format."""
+        return self.form.format
+
+
+def fetch(place: HdfsPath, folder: Path, reading: ReadOptions) -> Path:
+    """Copy a log or a folder of logs from HDFS into `folder`, and return the copy. Raises EnvironmentProblem."""
+    status = place.status()
+    if status is None or ".." in (place.server, place.name):
+        raise EnvironmentProblem(f"{place}: no such log")
+    copy = folder.joinpath(place.server.replace(":", "-"), *place.path.parts[1:])
+    (copy if status.isdir else copy.parent).mkdir(parents=True, exist_ok=True)
+    if status.isdir:
+        for entry in place.iterdir():
+            fetch(entry, folder, reading)
+    else:
+        with copy.open("wb") as file:
+            shutil.copyfileobj(place.reader(), file, COPY_CHUNK_BYTES)
+        os.utime(copy, ns=(status.modification_time * 10**6,) * 2)  # a resumed audit compares it
+    reading.fetched[copy] = place
+    return copy
+
+
+@contextmanager
+def locate_logs(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[LogPath | RemoteFolder]]:
+    """Provide the files and folders that paths and URLs name. A log is read twice, so - and pipes are copied."""
+    paths = [locate(log) for log in logs]
+    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        for index, (log, path) in enumerate(zip(logs, paths, strict=True)):
+            if isinstance(path, Path) and (log == "-" or path.is_fifo()):
+                paths[index] = target = Path(folder, "stdin" if log == "-" else f"pipe-{index + 1}")
+                reading.piped.add(target)
+                opened = nullcontext(sys.stdin.buffer) if log == "-" else path.open("rb")
+                with opened as source, target.open("ab") as copy:
+                    shutil.copyfileobj(source, copy)
+            elif isinstance(path, Path) and path.name == parquet_logs.FRAME_NAME:
+                reading.piped.add(path)
+        try:
+            yield paths
+        except EnvironmentProblem as problem:
+            message = str(problem)
+            for piped in reading.piped:
+                message = message.replace(str(piped), reading.name(piped))
+            raise EnvironmentProblem(message) from None
+
+
+def find_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -> list[Log]:
+    """Return the logs that `paths` name, ready for `read_log`. Raises EnvironmentProblem or UsageError."""
+    return read_spans(detect_logs(paths, reading), reading)
+
+
+def detect_logs(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -> list[Log]:
+    """Return the logs that `paths` name, directly or as folders, with their formats. Only samples of them are read.
+
+    Raises EnvironmentProblem or UsageError.
+    """
+    files = _list_files(paths, reading)
+    names = Counter(path.name for path in files)
+    endings = Counter(to_pure_path(path).parts[-2:] for path in files)
+    logs: list[Log] = []
+    for path, is_inside in files.items():
+        with skip_if_unreadable(path, is_inside, reading):
+            if isinstance(path, Path) and not path.is_file():
+                raise EnvironmentProblem(f"{path}: {'not a regular file' if path.exists() else 'no such log'}")
+            if is_inside and to_pure_path(path).suffix in NON_LOG_SUFFIXES:
+                raise EnvironmentProblem(f"{path}: no log, by the ending of its name")
+            form = detect_format(path, reading)
+            # If no field names the process, each file is taken as the log of one process.
+            has_no_host = form.parser and not ("process" in form.layout.fields or form.layout.process)
+            if has_no_host or (len(files) > 1 and form.layout.missing == ["process"]):
+                process = _name_process(to_pure_path(path), names, endings)
+                form = replace(form, layout=replace(form.layout, process=escape_name(process)))
+            is_hidden = is_inside and path.name.startswith((".", "_"))
+            if is_hidden and form.format != SPANS and len(form.layout.missing) > 1:
+                raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
+            original = reading.fetched.get(path)
+            default = reading.together or (path.name if names[path.name] == 1 else str(original or path))
+            logs.append(Log(path, len(logs), form, escape_name(default), is_inside, original))
+    if not logs:
+        raise no_logs_error(reading)
+    _require_fields(logs, reading)
+    return logs
+
+
+def _list_files(paths: Sequence[LogPath | RemoteFolder], reading: ReadOptions) -> dict[LogPath, bool]:
+    """Return the files to read, each with whether it was only found in a folder, and not named by the user."""
+    files: dict[LogPath, bool] = {}
+    inside: Sequence[LogPath]
+    for path in paths:
+        if isinstance(path, RemoteFolder):
+            inside = [file for file in path.files if not _is_sidecar(file)]
+        elif isinstance(path, Path) and path.is_dir():
+            inside = sorted(_files_in(path, [one for one in paths if isinstance(one, Path)], reading))
+        else:
+            files[path] = False
+            continue
+        if not inside:
+            raise EnvironmentProblem(f"{path}: a folder without logs")
+        for file in inside:
+            files.setdefault(file, True)
+    if len(files) > MAX_LOGS:
+        raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
+    return files
+
+
+def _name_process(path: PurePath, names: Counter[str], endings: Counter[tuple[str, ...]]) -> str:
+    """Name a process after its file, with as many folders as tell it from the other logs.
+
+    `names` counts the names of all logs, and `endings` their names together with those of their folders.
+    """
+    if endings[path.parts[-2:]] > 1:  # such as Kubernetes' POD/CONTAINER/0.log
+        return "/".join([*path.parts[-3:-1], path.stem])
+    return path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
+
+
+def _require_fields(logs: Sequence[Log], reading: ReadOptions) -> None:
+    """Raise UsageError if --field names a field that the first records of no log have."""
+    if any(log.format == SPANS for log in logs):  # `choose_attributes` checks those
+        return
+    layouts = [log.form.layout for log in logs]
+    for meaning, name in reading.fields.items():
+        if name and meaning != "key" and not any(layout.sampled_fields(meaning) for layout in layouts):
+            raise unknown_field_error(meaning, name, (name for layout in layouts for name in layout.examples))
+
+
+def read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
+    """Return the logs with the events of those that hold spans. Raises EnvironmentProblem or UsageError.
+
+    Spans have unique ids and absolute times, so their files form one execution, unless they repeat each other's ids.
+    """
+    files: dict[int, SpanFile] = {}
+    for log in (log for log in logs if log.format == SPANS):
+        with skip_if_unreadable(log.path, log.inside, reading):
+            files[log.number] = read_span_file(log.path, log.number, reading.fields)
+    if not files:
+        return logs
+    attributes = _merge_surveys(files, reading).choose_attributes()
+    if reading.together or len(files) == 1 or not _has_repeated_ids(files):
+        executions = [files]
+    else:
+        executions = [{number: file} for number, file in files.items()]
+    for parts in executions:
+        facts = _merge_surveys(parts, reading).conclude(attributes)
+        for log in _convert_spans(logs, parts, facts, name_span_execution(logs, list(parts), reading)):
+            logs[log.number] = log
+    return logs
+
+
+def name_span_execution(logs: Sequence[Log], files: Sequence[int], reading: ReadOptions) -> str:
+    """Return the name of the execution that the span logs with these indices form."""
+    return reading.together or (f"spans of {len(files):,} files" if len(files) > 1 else logs[files[0]].default)
+
+
+def _merge_surveys(files: dict[int, SpanFile], reading: ReadOptions) -> SpanSurvey:
+    return reduce(SpanSurvey.merge, (file.survey for file in files.values()), SpanSurvey(reading.fields))
+
+
+def _has_repeated_ids(files: dict[int, SpanFile]) -> bool:
+    ids = [{(span.trace, span.id, span.kind) for span in file.spans} for file in files.values()]
+    return len(set().union(*ids)) < sum(map(len, ids))
+
+
+def _convert_spans(logs: Sequence[Log], files: dict[int, SpanFile], facts: SpanFacts, execution: str) -> Iterator[Log]:
+    """Yield the logs whose span `files` (by log number) form one execution, each with its share of the events."""
+    found = (span for file in files.values() for span in file.spans)
+    broken = (line for file in files.values() for line in file.broken)
+    if facts.names.get("sequence"):
+        table = build_position_events(SpanGraph(found, facts), broken).sort_by("file")
+    else:
+        table = spans.SpanEvents(found, facts).build_table(execution, broken).sort_by("file")
+    layout = facts.build_layout()
+    counts, start = Counter(table["file"].to_pylist()), 0
+    for number in files:
+        yield replace(logs[number], form=LogFormat(SPANS, layout), events=table.slice(start, counts[number]))
+        start += counts[number]
+
+
+def _files_in(folder: Path, given: Sequence[Path], reading: ReadOptions) -> Iterator[Path]:
+    """Yield the files of a folder that may be logs. Record a doubt for each folder in it that is not entered."""
+
+    def skip(path: Path, why: str) -> None:
+        reading.doubts.append(f"left out: {reading.name(path)}: {why}")
+
+    tree = os.walk(folder, onerror=lambda error: skip(Path(error.filename), f"cannot be read: {error.strerror}"))
+    for parent, folders, names in tree:
+        for link in filter(Path.is_symlink, (Path(parent, name) for name in sorted(folders))):
+            if not any(link.resolve().is_relative_to(path.resolve()) for path in given):
+                skip(link, "a link to another folder; name it too if it has logs")
+        for path in (Path(parent, name) for name in names):
+            is_broken_link = not os.path.exists(path)
+            if (is_broken_link or (path.is_file() and path.stat().st_size)) and not _is_sidecar(path):
+                yield path
+
+
+def _is_sidecar(path: LogPath) -> bool:
+    """Return whether a file is metadata that Hadoop, macOS or an editor keeps beside other files."""
+    if SIDECAR.fullmatch(path.name):
+        return True
+    if path.name.startswith("._"):
+        with suppress(OSError), path.open("rb") as file:
+            return file.read(4) == APPLE_DOUBLE
+    return False
+
+
+def no_logs_error(options: ReadOptions) -> EnvironmentProblem:
+    """Return the error for a folder in which every file was skipped."""
+    return EnvironmentProblem(f"none of the files of the folder is a log; {[*options.doubts, *options.notes][0]}")
+
+
+@contextmanager
+def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> Iterator[None]:
+    """Skip an unreadable file that was found in a folder. If it is named like a log, the audit becomes incomplete."""
+    try:
+        try:
+            yield
+        except OSError as error:
+            raise EnvironmentProblem(f"{path}: cannot be read: {error.strerror}") from None
+        except RecursionError:
+            raise EnvironmentProblem(f"{path}: a value is nested too deeply") from None
+    except EnvironmentProblem as problem:
+        if not is_inside:
+            raise
+        options.left_out.add(path)
+        message = str(problem).replace(str(path), options.name(path))
+        name = to_pure_path(path)
+        is_log = LOG_SUFFIXES.intersection(name.suffixes) and name.stem.lower() not in ("readme", "license", "notes")
+        is_lost = is_log and not message.endswith(NO_SPANS)
+        (options.doubts if is_lost else options.notes).append(f"left out: {message}")
+
+
+def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None) -> pa.Table:
+    """Read one log as an `EVENTS` table. Raises EnvironmentProblem, or UsageError if --parser times out."""
+    form, origin = log.form, (log.number, log.default)
+
+    def blocks() -> Iterator[encodings.Line]:
+        for first, block in encodings.read_blocks(log.path):
+            progress(f"reading {log.path.name}, line {first:,}")
+            yield first, block
+
+    entries: Iterable[Entry]
+    if log.format == NDJSON:
+        return pa.concat_tables(ndjson.parse_block(block, first, form.layout, *origin) for first, block in blocks())
+    if log.format == PARQUET:
+        return parquet_logs.read_events(log.path, form.layout, *origin)
+    if log.format == TRACE:
+        return precede_traces.read_events(log.path, *origin)
+    if log.format == SPANS:
+        return EVENTS.empty_table() if log.events is None else log.events
+    if log.format == JSON:
+        entries = json_documents.read_entries(log.path, reading.words)
+    elif form.parser:
+        entries = shiviz.read_entries(log.path, form.parser, reading.seconds, form.skip, reading.words, log.default)
+    else:
+        entries = form.read_entries((line for block in blocks() for line in encodings.split_block(*block)), log.default)
+    table = build_events_table(entries, form.layout, *origin)
+    if form.parser and not pc.any(pc.not_equal(table["kind"], IGNORED)).as_py():
+        raise EnvironmentProblem(f"{log.path}: no event of the log matches the expression of --parser")
+    return table
+
+
+def read_all(logs: Sequence[Log], reading: ReadOptions, progress: Callable[[str], None]) -> pa.Table:
+    """Read all logs, in order, into one `EVENTS` table."""
+    tables = [table for log in logs for table in read_log_or_skip(log, reading, progress)]
+    if not tables:
+        raise no_logs_error(reading)
+    return pa.concat_tables(tables)
+
+
+def read_log_or_skip(
+    log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None
+) -> list[pa.Table]:
+    """Return a list with the log's `EVENTS` table. For an unreadable file in a folder, add a note and return []."""
+    tables = []
+    with skip_if_unreadable(log.path, log.inside, reading):
+        progress(f"reading {log.path.name}")
+        tables.append(read_log(log, reading, progress))
+    return tables

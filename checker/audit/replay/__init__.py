@@ -1,0 +1,1 @@
+"""Replay a log through an algorithm: does it follow the model, and what would the algorithm have sent?"""

@@ -1,0 +1,190 @@
+"""Check that a logged system follows its algorithm: replay the log through a model, up to the first deviation.
+
+The model sends when the log sends. A delivery is *too early* if the model would still wait. A message is *held without
+need* if it has arrived and the model would deliver it, but its process first sends, first delivers a later arrival, or
+never delivers it. The replay ignores messages to their own sender. `p` is a process and `m` a message of the log.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Sequence
+from functools import cache
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.support.errors import UsageError
+from precede.checker.support.verdicts import Verdict, require_evidence
+from precede.models import Message, Packet, Step
+from ..execution import Execution
+from ..matching.message_pairs import ARRIVAL, Pairing
+from ..order.execution_analysis import Analysis
+from ..tables import DELIVER, SEND, shorten
+
+MAX_PROCESSES = 62
+FOLLOWS, UNDECIDED = "follows", "not judged"
+
+
+class ModelChoice(NamedTuple):
+    """The arguments of `load_model` for the model that a log should follow."""
+
+    model: Any
+    """A name, a path, a class or an instance."""
+    readings: tuple[str, ...] = ()
+    settings: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """The name of the model in reports."""
+        given = self.model
+        return str(given) if isinstance(given, str | Path) else getattr(given, "__name__", type(given).__name__)
+
+
+@cache
+def load_replayable_model(algorithm: ModelChoice) -> LoadedModel:
+    """Load the model. Raises UsageError if a message log does not determine the model's steps."""
+    loaded = load_model(*algorithm)
+    if not loaded.model.direct or loaded.model.semantic:
+        raise UsageError(
+            f"--model {algorithm.name}: a log does not show this model's own steps (signals, buffers, relays, "
+            "declared dependencies); leave out --model, and the audit still checks the order of the deliveries"
+        )
+    return loaded
+
+
+class _Deviation(Exception):
+    """Ends the replay. Its arguments are the verdict, the event and an explanation."""
+
+
+def check_conformance(analysis: Analysis, algorithm: ModelChoice, files: Sequence[str]) -> dict[str, Any]:
+    """Replay an execution and return its `model` field for the JSON report. Raises ModelError if the model fails."""
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    result: dict[str, Any] = {"name": algorithm.name, "verdict": UNDECIDED, "file": None, "line": None, "evaluated": 0}
+    if execution is None or paired is None or order is None or analysis.by_clocks or not paired.deliveries.any():
+        return result | {"explanation": "a replay needs sends and deliveries with message ids"}
+    if not 2 <= len(execution.processes) <= MAX_PROCESSES:
+        return result | {"explanation": f"a replay needs 2 to {MAX_PROCESSES} processes"}
+    replay = _Replay(execution, paired, load_replayable_model(algorithm))
+    try:
+        for event in order.events:
+            replay.replay_event(int(event))
+        for process in replay.ready:
+            replay.check_held(process, execution.events, None)
+    except _Deviation as deviation:
+        verdict, event, explanation = deviation.args
+        location = {"file": files[int(execution.file[event])], "line": int(execution.line[event])}
+        return result | location | {"verdict": verdict, "explanation": explanation, "evaluated": replay.deliveries}
+    result["evaluated"] = replay.deliveries
+    reason, remedy = "the replay ignores messages to their own sender", "audit a log with messages between processes"
+    checked = require_evidence(Verdict.HOLDS, replay.deliveries, reason=reason, remedy=remedy)
+    if checked.verdict != Verdict.HOLDS:
+        return result | {"explanation": checked.note}
+    waits = "the log has no arrivals, so needless waits cannot show"
+    if (paired.arrived >= 0).any():
+        waits = "no message was held without need"
+    return result | {"verdict": FOLLOWS, "explanation": f"the model allows every delivery; {waits}"}
+
+
+class _Replay:
+    """The state of a replay: the model's states, the packets in transit, and arrived but undelivered messages."""
+
+    def __init__(self, execution: Execution, paired: Pairing, model: LoadedModel) -> None:
+        self.execution, self.paired, self.model = execution, paired, model
+        names = execution.processes.to_pylist()
+        by_name = sorted(range(len(names)), key=lambda p: (len(names[p]), names[p]))
+        self.number = {p: number for number, p in enumerate(by_name, 1)}  # the model's number of each process
+        self.calls = ModelCalls(model, Bounds(processes=len(names)))
+        self.states = {p: self.calls.start(number) for p, number in self.number.items()}
+        self.sent: Counter[int] = Counter()
+        self.deliveries = 0  # those that were put to the model
+        self.packets: dict[tuple[int, int], Packet] = {}  # in transit, by (message, destination's number)
+        self.channels: dict[tuple[int, int], deque[int]] = {}  # their messages in order, for FIFO models
+        self.arrived: dict[int, dict[int, int]] = {p: {} for p in by_name}  # [p][m]: the event of the arrival
+        self.ready: dict[int, dict[int, int]] = {p: {} for p in by_name}
+        """For each process and message, the event since which the model would deliver the message."""
+
+    def replay_event(self, event: int) -> None:
+        p, m, role = int(self.execution.process[event]), int(self.execution.message[event]), self.paired.role[event]
+        if role == SEND:
+            self.check_held(p, event, event)
+            self._send(event, p, m)
+        elif role == ARRIVAL and not 0 <= self.paired.delivered[self.paired.copy[event]] < event:
+            self.arrived[p][m] = event
+            if self._delivery_steps(p, m):
+                self.ready[p][m] = event
+        elif role == DELIVER and (m, self.number[p]) in self.packets:
+            self._deliver(event, p, m)
+
+    def _delivery_steps(self, p: int, m: int) -> tuple[Step, ...]:
+        """Return the steps that deliver `m` at `p` now. A FIFO model is offered only a channel's oldest packet."""
+        packet = self.packets.get((m, self.number[p]))
+        if packet is None or self.channels.get((packet.sender, packet.to), [m])[0] != m:
+            return ()
+        return self.calls.receive(self.states[p], packet)
+
+    def _send(self, event: int, p: int, m: int) -> None:
+        """Let the model send `m`. Raise `_Deviation` if it would wait, or does not support these destinations."""
+        me, load = self.number[p], self.model.model.load
+        others = frozenset(self.number.values()) - {me}
+        dests = others & {self.number[d] for d in self.paired.destinations(m)}
+        if load == "broadcast" and not self.execution.known[event]:
+            dests = others
+        if not dests:
+            return
+        if (load == "broadcast" and dests != others) or (load == "unicast" and len(dests) > 1):
+            goes = f"{self._message_name(m)} goes to {len(dests)} of the {len(others)} other processes"
+            raise _Deviation(UNDECIDED, event, f"the model is made for {load}s, but {goes}")
+        self.sent[p] += 1
+        steps = self.calls.send(self.states[p], Message(me, self.sent[p], dests))
+        if not steps:
+            text = f"{self._process_name(p)} sent {self._message_name(m)}, but the model would wait"
+            raise _Deviation("sent too early", event, text)
+        for packet in self._apply(event, p, steps).packets:
+            assert isinstance(packet, Packet)
+            self.packets[m, packet.to] = packet
+            if self.model.model.channel.startswith("fifo"):
+                self.channels.setdefault((me, packet.to), deque()).append(m)
+
+    def _deliver(self, event: int, p: int, m: int) -> None:
+        self.deliveries += 1
+        steps = self._delivery_steps(p, m)
+        if not steps:
+            text = f"{self._process_name(p)} delivered {self._message_name(m)}, but the model would still hold it back"
+            raise _Deviation("delivered too early", event, text)
+        self.ready[p].pop(m, None)
+        self.check_held(p, self.arrived[p].pop(m, event), event)
+        self._apply(event, p, steps)
+        packet = self.packets.pop((m, self.number[p]))
+        if self.channels:
+            self.channels[packet.sender, packet.to].popleft()
+        blocked = [held for held in self.arrived[p] if held not in self.ready[p]]
+        self.ready[p] |= {held: event for held in blocked if self._delivery_steps(p, held)}
+
+    def _apply(self, event: int, p: int, steps: Sequence[Step]) -> Step:
+        if len(steps) > 1:
+            raise _Deviation(UNDECIDED, event, "the model has a choice here, and the log does not say which it made")
+        self.states[p] = steps[0].state
+        return steps[0]
+
+    def check_held(self, p: int, before: int, event: int | None) -> None:
+        """Raise `_Deviation` if `p` holds a message deliverable before event `before`. `event` None: the log ended."""
+        for m, since in self.ready[p].items():
+            if since >= before:
+                return
+            if self._delivery_steps(p, m):
+                instead = "never delivered it"
+                if event is not None:
+                    verb = "sent" if self.paired.role[event] == SEND else "delivered"
+                    instead = f"first {verb} {self._message_name(int(self.execution.message[event]))}"
+                name, line = self._message_name(m), int(self.execution.line[since])
+                text = f"the model would deliver {name} from line {line:,} on, but {self._process_name(p)} {instead}"
+                raise _Deviation("held without need", since if event is None else event, text)
+
+    def _message_name(self, m: int) -> str:
+        return shorten(self.execution.message_name(m))
+
+    def _process_name(self, p: int) -> str:
+        return shorten(self.execution.process_name(p))
