@@ -158,3 +158,17 @@ def test_causal_order_is_answered_if_it_is_claimed_or_named():
 
     for found in (prove_verdicts(Claiming, is_natural), prove_verdicts(Counting, "CausalOrder", is_natural)):
         assert found == (12, {"CausalOrder": "violated", "is_natural": "open"})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ('state["got"] += 1', f'state["got"] += 1 if state["got"] < {FAR} else -{2 * FAR}'),
+        ('state["sent"][d] += 1', f'state["sent"][d] += 1\n            assert state["sent"][d] < {FAR}'),
+    ],
+)
+def test_a_sequencer_that_fails_late_is_not_proved(old, new):
+    Path("late.py").write_text(SEQUENCER.read_text().replace(old, new))
+    name = "late.py:counts_are_natural"
+    assert prove_verdicts("late.py:M", name) == (3, {name: "open"})
