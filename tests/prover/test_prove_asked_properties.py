@@ -168,7 +168,8 @@ def test_causal_order_is_answered_if_it_is_claimed_or_named():
         ('state["sent"][d] += 1', f'state["sent"][d] += 1\n            assert state["sent"][d] < {FAR}'),
     ],
 )
-def test_a_sequencer_that_fails_late_is_not_proved(old, new):
-    Path("late.py").write_text(SEQUENCER.read_text().replace(old, new))
-    name = "late.py:counts_are_natural"
-    assert prove_verdicts("late.py:M", name) == (3, {name: "open"})
+def test_a_sequencer_that_fails_late_is_not_proved(old, new, tmp_path):
+    path = tmp_path / "late.py"
+    path.write_text(SEQUENCER.read_text().replace(old, new))
+    name = f"{path}:counts_are_natural"
+    assert prove_verdicts(f"{path}:M", name) == (3, {name: "open"})
