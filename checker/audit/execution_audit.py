@@ -57,6 +57,8 @@ class AuditOutcome:
     key_field: str | None = None
     """Without --key: the field that seems to hold keys."""
     command: str = "precede audit LOG"
+    unread: Sequence[str] = ()
+    """Why each file that seems to be no log was not read."""
 
     @property
     def verdict(self) -> Verdict:

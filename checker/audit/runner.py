@@ -109,7 +109,7 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     result = AuditOutcome(
         documents=[], verdicts=dict.fromkeys(VERDICTS, 0), executions=0, events=0, problems=0, resumed=len(done),
         engine=engine, notes=request.read_options.notes, rules=request.rules, command=request.command,
-        evidence=Evidence(request.rules.key, len(logs)),
+        evidence=Evidence(request.rules.key, len(logs)), unread=request.read_options.unread,
     )  # fmt: skip
     doubts = _collect_executions(result, _finish_rows(batches, store), request.traces)
     result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]

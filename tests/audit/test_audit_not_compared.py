@@ -133,7 +133,13 @@ def test_the_first_error_may_come_after_the_sample(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("lines", "code"), [("INFO:1 ERROR:2 INFO:3 INFO:2", 12), ("INFO:1 INFO:2 ERROR:2 INFO:3 INFO:2", 3)]
+    ("lines", "code"),
+    [
+        ("INFO:1 ERROR:2 INFO:3 INFO:2", 12),
+        ("INFO:1 INFO:2 ERROR:2 INFO:3 INFO:2", 3),
+        ("INFO:1 ERROR:2 INFO:2 INFO:3 INFO:1", 0),
+        ("ERROR:1 INFO:1 INFO:2 INFO:1", 0),
+    ],
 )
 def test_the_level_may_stand_before_the_line(tmp_path, audit_both_ways, lines, code):
     text = "".join(f"{line.replace(':', ' key=a offset=')}\n" for line in lines.split())

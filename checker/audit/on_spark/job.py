@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import reduce
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -61,9 +61,15 @@ def _open_context(cluster: Cluster, options: ReadOptions, progress: Callable[[st
         try:
             yield Context(spark, caches, options, progress, cluster.frame)
         except (PySparkException, Py4JError) as error:
-            message = summarise_spark_error(error)
-            is_usage = not message.startswith("Spark") and f"{UsageError.__module__}.UsageError: " in str(error)
-            raise (UsageError if is_usage else EnvironmentProblem)(message) from None
+            raise _find_error_class(error)(summarise_spark_error(error)) from None
+
+
+def _find_error_class(error: Exception) -> type[UsageError | EnvironmentProblem]:
+    """Return the class for a failed job. An executor's exception reaches the driver only as a traceback."""
+    with suppress(Exception):  # some errors fetch their message from Java, which may be gone
+        if f"{UsageError.__module__}.{UsageError.__name__}: " in str(error):
+            return UsageError
+    return EnvironmentProblem
 
 
 def audit_on_spark(

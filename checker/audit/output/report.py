@@ -229,9 +229,9 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     if trace := headline_trace(result):
         yield from (Text(), *draw_text(chart_of(trace)))
     yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(result)[:MAX_SHOWN])
-    if result.key_field and not any("--key" in doubt for doubt in result.doubts[:1]):
+    if result.key_field and (result.exit_code == VIOLATED or not format_key_doubt(result)):  # that has the command
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
-    if unread := [note.removeprefix("left out: ") for note in result.notes if note.startswith("left out: ")]:
+    if unread := result.unread:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
         yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
     documents = sort_worst_first(result)[:MAX_SHOWN]

@@ -81,6 +81,8 @@ class ReadOptions:
     """Maps each copy that `sources.fetch` made to its original."""
     left_out: set[LogPath] = field(default_factory=set)
     """The files that `notes` and `doubts` mention."""
+    unread: list[str] = field(default_factory=list)
+    """Why each file of `notes` was not read."""
 
     def name(self, path: LogPath) -> str:
         """Return the name of a log in the report."""

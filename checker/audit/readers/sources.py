@@ -298,6 +298,8 @@ def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> 
         is_log = LOG_SUFFIXES.intersection(name.suffixes) and name.stem.lower() not in ("readme", "license", "notes")
         is_lost = is_log and not message.endswith(NO_SPANS)
         (options.doubts if is_lost else options.notes).append(f"left out: {message}")
+        if not is_lost:
+            options.unread.append(message)
 
 
 def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None) -> pa.Table:

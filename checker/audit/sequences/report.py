@@ -19,7 +19,17 @@ from ..readers.sequence_fields import is_counter, is_log_position
 from ..tables import list_some, shorten
 from .field_summary import FieldSummary
 from .records import LEFT_OUT
-from .rules import GAP, KINDS, REGRESSION, REPEAT, UNDECIDED, SequenceCounts, SequenceFinding, SequenceRules
+from .rules import (
+    GAP,
+    KINDS,
+    MAX_EXAMPLES,
+    REGRESSION,
+    REPEAT,
+    UNDECIDED,
+    SequenceCounts,
+    SequenceFinding,
+    SequenceRules,
+)
 
 MAX_SHOWN_EXAMPLES = 5
 UNDECIDED_HINTS = {
@@ -101,6 +111,19 @@ class SequenceOutcome:
         """Whether enough attempts may have failed to explain all repeats."""
         return self.counts.findings[REPEAT] <= self.fields.unclear_attempts
 
+    @property
+    def _may_have_failed_afterwards(self) -> bool:
+        """Whether a record that is repeated later may have been followed by a line of its own with an error."""
+        counts, other = self.counts, self.unfiltered
+        if not counts.left_out["failed"] or self.fields.has_outcomes:
+            return False
+        if other is None or other.ties != counts.ties or other.findings[REPEAT] > MAX_EXAMPLES:
+            return True
+        repeats = {one for one in counts.examples if one.kind == REPEAT}
+        repeated = {(one.other_file, one.other_line) for one in repeats}
+        # If no record is left out, such a line is one more repeat of the same record.
+        return any((one.other_file, one.other_line) in repeated for one in set(other.examples) - repeats)
+
     def _list_identity_doubts(self) -> Iterator[str]:
         """Yield the doubts about records with equal positions."""
         counts, other, fields, name = self.counts, self.detailed, self.fields, shorten(self.rules.field)
@@ -133,8 +156,7 @@ class SequenceOutcome:
                 f"({_list_fields(fields.failure)}), so a repeat may be a retry; {remedy}, or --field status= if none "
                 "failed"
             )
-        # Unlike a status, an error may be logged on a line of its own, after the attempt's record.
-        elif counts.left_out["failure_lines"] or (counts.left_out["failed"] and not fields.has_outcomes):
+        elif counts.left_out["failure_lines"] or self._may_have_failed_afterwards:
             yield f"some lines report a failure, so a repeat may be a retry that came too late; {remedy}"
 
     def _list_order_doubts(self) -> list[str]:
