@@ -37,6 +37,8 @@ class CheckedFormulas:
         self._substituted: dict[Node, list[Node]] = defaultdict(list)
         for declared, value in tree.iter_substitutions():
             self._substituted[declared].append(value)
+        self._written: dict[Node, Node | None] = {}
+        """A cache, since every walk asks for the symbol of every node."""
 
     def _find_overridden(self, name: str, module: str) -> list[Node]:
         """Return the symbols that `name <- ...` replaces. With `[module]` it also replaces them in every instance."""
@@ -65,8 +67,10 @@ class CheckedFormulas:
 
     def written_symbol_of(self, node: Node) -> Node | None:
         """Like `symbol_of`, before overrides."""
-        references = node.findall("operator/*") or node.findall("argument/*")
-        return self.tree.follow(references[0]) if references else None
+        if node not in self._written:
+            references = node.findall("operator/*") or node.findall("argument/*")
+            self._written[node] = self.tree.follow(references[0]) if references else None
+        return self._written[node]
 
     def meanings(self, symbol: Node) -> list[Node]:
         """Return what a symbol stands for: the body of a definition, or what any INSTANCE substitutes for it."""

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import cache, partial
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -107,8 +108,9 @@ def _examine_symmetry(formulas: CheckedFormulas, states: int) -> Doubt | None:
 
 def _iter_constants(formulas: CheckedFormulas, roots: list[Node]) -> Iterator[tuple[Value, Node]]:
     """Yield the largest expressions that `_evaluate` knows, with their values."""
-    for node in formulas.walk(roots, lambda node: formulas.expand(node) if _evaluate(formulas, node) is None else []):
-        if (value := _evaluate(formulas, node)) is not None:
+    evaluate = cache(partial(_evaluate, formulas))
+    for node in formulas.walk(roots, lambda node: formulas.expand(node) if evaluate(node) is None else []):
+        if (value := evaluate(node)) is not None:
             yield value, node
 
 

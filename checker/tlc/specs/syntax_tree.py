@@ -82,7 +82,7 @@ class SyntaxTree:
     def iter_substitutions(self) -> Iterator[tuple[Node, Node]]:
         """Yield each constant or variable of an instantiated module, with the expression that stands for it."""
         for definition in self.iter_definitions():
-            for declared, value in definition.iterfind(".//SubstInNode/substs/Subst"):
+            for declared, value in definition.iter("Subst"):
                 yield self.follow(declared), value
 
     def iter_dependencies(self, node: Node) -> Iterator[Node]:
