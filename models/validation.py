@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import Field, fields
 from difflib import get_close_matches
 from typing import Any
@@ -86,7 +86,7 @@ def _find_misspellings(model: Model | type[Model], cls: type[Model]) -> Iterator
     inherited = {name for base in cls.__mro__ if is_built_in_class(base) for name in vars(base)}
     options = {field.name for field in fields(cls) if field.metadata.keys() & {"parameter", "reading"}}
     owners = [base for base in cls.__mro__[:-1] if not is_built_in_class(base)]
-    namespaces = [(owner.__name__, vars(owner)) for owner in owners]
+    namespaces: list[tuple[str, Mapping[str, Any]]] = [(owner.__name__, vars(owner)) for owner in owners]
     if not isinstance(model, type):
         namespaces.insert(0, (cls.__name__, vars(model)))
     defined: set[str] = set()
