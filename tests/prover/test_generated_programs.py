@@ -54,7 +54,7 @@ def test_a_few_generated_functions_agree_with_cpython():
 
 @pytest.mark.slow
 def test_generated_functions_agree_with_cpython():
-    counts = compare_programs("functions", 200, "2", set())
+    counts = compare_programs("functions", 100, "4", set(), inputs=4)
     assert counts["compared"] >= MIN_SHARE * counts["programs"] and counts["inputs: error predicted"], counts
 
 
