@@ -403,6 +403,7 @@ class ComparisonReport(JobResult):
             rows.append([measure, *map(_format_count, counts), *means])
         yield from (Text(), *format_table(rows, right=range(1, 7)))
         yield Text(f"  {found.copies:,} distinct copies compared for facts, units and bytes; {found.seconds:.2f} s")
+        yield Text("  bytes leave out packet headers")
         if found.distinct_states is not None:
             yield Text(f"  over {found.distinct_states:,} distinct global states of both side by side")
         for measure, side, difference in found.differences():

@@ -374,6 +374,8 @@ class CheckOptions(LimitOptions, ProblemOptions):
             else:
                 refuse_options(self, ["seed"], "needs --search random or --search directed")
                 refuse_options(self, ["walks"], "needs --search random")
+            if self.search != "bfs":
+                refuse_options(self, ("symmetry", "assume_symmetry", "fingerprints"), "needs --search bfs")
             keep = "fingerprints" if self.fingerprints else "rows"
             search = SearchOptions(
                 self.engine, self.search, keep, self.symmetry, self.seed, self.walks, self.assume_symmetry

@@ -14,6 +14,7 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageErr
 from precede.checker.support.files import require_writable, write_text
 from . import completion
 from .declared_options import apply_options, declared_options
+from .modes import reject_options
 from .options import STDOUT, console_for, json_option, probe_targets, write_json
 from .result_output import run_and_report
 
@@ -53,10 +54,11 @@ def assumptions(
 
     For a replica (--program or --replica) it answers whether the library needs causal order, FIFO, or nothing.
     """
-    if any(value not in (None, ()) for value in replica.values()):
-        if models or check or target or (replica["program"] is None and replica["replica"] is None):
-            raise UsageError("the options for replicas need --program or --replica, and no MODEL, --check or --write")
+    if replica["program"] is not None or replica["replica"] is not None:
+        if models or check or target:
+            raise UsageError("--program and --replica cannot be used with a MODEL, --check or --write")
         return _report_on_replica(CheckOptions(sends=sends, **replica), json_target)
+    reject_options("--program or --replica", *replica)
     if check and sends is not None:
         raise UsageError("--check and --sends exclude each other: --check uses the bounds of the stored table")
     probe_targets(json_target)

@@ -276,7 +276,7 @@ def test_states_that_are_not_functions_of_their_pasts_are_noticed() -> None:
         ("causal", ("gk",)),
         ("property in Python", ("ks", "--property", "C-KS-L1")),
         ("numbers 1 to n", ("rst", "--reading", "RST-5b")),
-        ("only bfs", ("rst", "--search", "dfs")),
+        ("needs --search bfs", ("rst", "--search", "dfs")),
     ],
 )
 def test_a_problem_unsuited_to_symmetry_is_refused_in_one_line(
