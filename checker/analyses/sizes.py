@@ -1,7 +1,7 @@
 """`precede sizes`: measures and reports the size of control information over all packets and signals within a bound.
 
-*Control information* is what an algorithm adds to a message; a *signal* is a packet without an application message. A
-model gives sizes in two *measures*: bytes, and the abstract units of its paper.
+*Control information* is what an algorithm adds to a message. A model gives sizes in two *measures*: bytes, and the
+abstract units of its paper.
 """
 
 from __future__ import annotations

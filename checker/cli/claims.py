@@ -1,8 +1,7 @@
 """`precede claims`: decide the papers' claims and readings from the evidence in the registry.
 
 `readings` and `findings` are hidden names for two of its modes. A *row* of the registry (checker/papers/registry/) is a
-claim of a paper or a *reading*, one interpretation of an ambiguous step. Its evidence is a list of commands with
-expected outcomes.
+claim of a paper or a reading. Its evidence is a list of commands with expected outcomes.
 """
 
 from __future__ import annotations

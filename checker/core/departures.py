@@ -1,7 +1,7 @@
 """The default readings that depart from what their source prints, and the notices that tell a user so.
 
-A reading is one interpretation of an ambiguous step. Most defaults only choose among interpretations that the text
-allows. Those listed here repair or omit something, so a verdict on them is no verdict on the printed text.
+Most defaults only choose among interpretations that the text allows. Those listed here repair or omit something, so a
+verdict on them is no verdict on the printed text.
 """
 
 from __future__ import annotations

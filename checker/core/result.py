@@ -1,9 +1,8 @@
 """Events, counterexamples and the result of a model-checking run, shared by all engines and output formats.
 
-A *copy* is a message on its way to one destination. A *direct* model has no buffers, relays or control messages. A
-*lasso* is a run whose last steps repeat for ever. The engine *histories* explores the states of single processes, with
-their causal pasts, instead of global states. *Readings* are the selected interpretations of a paper's ambiguous steps.
-A step's `alternative` is its index among the results of a nondeterministic model.
+A *direct* model has no buffers, relays or control messages. A *lasso* is a run whose last steps repeat for ever. The
+engine *histories* explores the states of single processes, with their causal pasts, instead of global states. A step's
+`alternative` is its index among the results of a nondeterministic model.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Finds each model's TLA+ specification, and reads its constants, their values allowed by ASSUME, and its definitions.
 
 TLC silently ignores a constant that no module declares, and would then check a different problem. So
-`require_expressible` rejects options for which the specification has no constant. A *reading* is an interpretation of
-an ambiguous step of a paper: KS-2b has the id KS-2 and the variant letter b.
+`require_expressible` rejects options for which the specification has no constant.
 """
 
 from __future__ import annotations

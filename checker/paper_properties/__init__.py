@@ -1,7 +1,7 @@
 """The lemmas and theorems of the papers ("claims") as checkable properties, registered by id in `CLAIMS`.
 
-An id such as C-KS-L1 is a claim (Lemma 1 of Kshemkalyani and Singhal). An id such as KS-2b is a *reading*, variant b of
-an ambiguity in the paper. `precede claims ID` explains either; see also models/papers/README.md.
+An id such as C-KS-L1 is a claim (Lemma 1 of Kshemkalyani and Singhal). An id such as KS-2b is a reading. `precede
+claims ID` explains either; see also models/papers/README.md.
 """
 
 from . import (

@@ -1,9 +1,9 @@
 """Claims and invariants of the older baseline algorithms, as properties of their states and packets.
 
 C-B-4 (differential vector clocks) and C-B-5 (Psync) are published claims. The invariants C-BSS (Birman, Schiper and
-Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. A *copy* is a message to one destination. V is a
-process's vector clock, and T a vector rebuilt from the differences on a packet. G is Psync's *view* or *context graph*:
-the known messages, each with its direct predecessors. BSS-4 names an ambiguity of the paper (`precede claims ID`).
+Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. V is a process's vector clock, and T a vector
+rebuilt from the differences on a packet. G is Psync's *view* or *context graph*: the known messages, each with its
+direct predecessors. BSS-4 names an ambiguity of the paper (`precede claims ID`).
 
 Each predicate compares what the algorithm stores or sends with the true causal past, `past`, which the checker
 supplies. Example: if the past has two messages of process 1 and none of process 2, V must be (2, 0).

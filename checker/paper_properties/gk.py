@@ -5,10 +5,9 @@ GK orders only messages that depend on each other. Of the causal past EC of a se
 all its dependencies, must be delivered first. The vectors ECV and MCV count the events of each process in EC and MC.
 If process 1 sends twice, ECV is {1: 2}; MCV is {1: 2} if the second send depends on the first, and {} if not.
 
-The matrices PREV and CONC count the messages sent inside and outside MC. The paper calls them SENT_PREV and
-SENT_CONC; on a *copy* (the packet to one destination) they are SP and SC. A claim is about the state after an event,
-or, if it ends in "-msg", about what a send attaches. An id such as GK-6a names one interpretation of an ambiguous
-passage (`precede claims ID`).
+The matrices PREV and CONC count the messages sent inside and outside MC. The paper calls them SENT_PREV and SENT_CONC;
+on a copy they are SP and SC. A claim is about the state after an event, or, if it ends in "-msg", about what a send
+attaches. An id such as GK-6a names one interpretation of an ambiguous passage (`precede claims ID`).
 
 The checker passes a predicate the arguments that it names: `state`, or `before` and `after` a step, and the true causal
 `past`. `len(state.DELIV)` is the number of processes.

@@ -5,7 +5,7 @@ The vector ECV counts the events in the causal past EC. MCV delimits the prefix 
 first. For example, process 1 sends a and then b. If b depends on a, both vectors of b are {1: 2}, and b must wait for
 a. If not, ECV is {1: 2} and MCV is {}: b need not wait, and making it wait would be false causality.
 
-An id such as GK-10a is a *reading*, one interpretation of an ambiguous passage; see `precede claims ID`.
+`precede claims ID` explains a reading such as GK-10a.
 """
 
 from __future__ import annotations

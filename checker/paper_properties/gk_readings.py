@@ -1,9 +1,9 @@
 """The definitions and lemmas of Gambhire and Kshemkalyani under alternative readings, as properties.
 
-A *reading*, such as GK-6c, is one interpretation of an ambiguous passage; `precede claims ID` explains it. The vector
-ECV counts the events in the causal past; MCV delimits its prefix MC, whose messages must be delivered first. The
-matrices PREV and CONC count the messages sent inside and outside MC. Definition 3 requires MCV to cover all events on
-which an event depends; Definition 5 and step E1 compute it.
+`precede claims ID` explains a reading such as GK-6c. The vector ECV counts the events in the causal past; MCV delimits
+its prefix MC, whose messages must be delivered first. The matrices PREV and CONC count the messages sent inside and
+outside MC. Definition 3 requires MCV to cover all events on which an event depends; Definition 5 and step E1 compute
+it.
 
 Example: process 1 sends a, b and c, and c depends only on a. Definition 5 moves MCV up to ECV, {1: 3}, so c also waits
 for b. The *smallest* MCV that Definition 3 allows is {1: 1}. The claims that end in "-smallest" ask which results

@@ -2,8 +2,8 @@
 
 *False causality* orders messages that do not depend on each other. The paper leaves its measure open, so there are
 three *readings*: pairs of events (GK-20a), needless waits (GK-20b), and a comparison with the waits of Raynal, Schiper
-and Toueg (RST, GK-20c). EC is the causal past of a send, and MC its prefix whose messages must be delivered first. A
-*copy* is the packet to one destination; its matrix SP counts the messages for which it must wait.
+and Toueg (RST, GK-20c). EC is the causal past of a send, and MC its prefix whose messages must be delivered first. The
+matrix SP of a copy counts the messages for which it must wait.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 CI is a set of tuples (k, t, D): message t of sender k must still reach each d in D. Each such pair of a message and d
 is a *fact*. A copy carries CI_m and its delivery constraints DC_m; DLV[k] is the last message delivered from k. S1 to
-S3 and R1 to R9 are the paper's send and receive steps. `redundancy_type` defines the five types of facts. A *reading*
-such as J-11a is one interpretation of an ambiguous passage; `precede claims ID` explains readings and claims.
+S3 and R1 to R9 are the paper's send and receive steps. `redundancy_type` defines the five types of facts. `precede
+claims ID` explains readings and claims.
 
 Example: process 1 sends its first message to process 3, and stores (1, 1, {3}). This fact is required. It becomes
 redundant once process 1 learns of the delivery, or sends to process 3 again, which *replaces* it. The predicates judge

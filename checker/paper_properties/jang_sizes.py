@@ -2,8 +2,8 @@
 
 A copy carries CI_m, a set of tuples (sender, timestamp, destinations D), and DC_m, the pairs (sender, timestamp) for
 which it waits. Their size is its *core* size; a timestamp takes 4 bytes and a process id 2. The paper does not say what
-it counts: J-20a to J-20c are the *readings* (interpretations). PRS is the algorithm of Prakash, Raynal and Singhal, and
-RST that of Raynal, Schiper and Toueg.
+it counts: J-20a to J-20c are the readings. PRS is the algorithm of Prakash, Raynal and Singhal, and RST that of Raynal,
+Schiper and Toueg.
 """
 
 from __future__ import annotations

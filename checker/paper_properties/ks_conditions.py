@@ -1,9 +1,8 @@
 """The necessary and the sufficient conditions of Kshemkalyani and Singhal (Section 3.3) for propagating a fact.
 
-A *fact* says "d must still get M"; a causally later send to d *covers* it. A process stores facts in LOG, and a *copy*
-(the packet to one destination) carries them. Sufficient condition 1 is printed without a negation: d delivers M at or
-before the event. Claims that end in "-printed" take it literally (interpretation KS-11a); the others negate it
-(KS-11b).
+A *fact* says "d must still get M"; a causally later send to d *covers* it. A process stores facts in LOG, and a copy
+carries them. Sufficient condition 1 is printed without a negation: d delivers M at or before the event. Claims that end
+in "-printed" take it literally (interpretation KS-11a); the others negate it (KS-11b).
 
 Example: process 1 has sent M to process 3. It must pass the fact on (the fact is *demanded*) until (1) it knows that
 process 3 has delivered M, or (2) it knows of a later send to process 3. From then on the fact is *forbidden*. The

@@ -1,10 +1,10 @@
 """Claims about whole log entries of Kshemkalyani and Singhal, rather than single facts.
 
-A process stores entries (message id, Dests) in LOG, and a *copy* (packet) carries them in O_M. The id is the entry's
-*header*, and each d in Dests is a *fact*: "d must still get this message". The claims ask whether every entry, even an
-empty one, is needed (Theorem 7), and whether send step SND(3) removes a duplicate destination from the older or the
-newer entry. KS-17b, KS-12a and KS-12b are *readings*: interpretations of these two ambiguous passages. Each sender has
-an *initial* entry, which belongs to no message.
+A process stores entries (message id, Dests) in LOG, and a copy carries them in O_M. The id is the entry's *header*, and
+each d in Dests is a *fact*: "d must still get this message". The claims ask whether every entry, even an empty one, is
+needed (Theorem 7), and whether send step SND(3) removes a duplicate destination from the older or the newer entry.
+KS-17b, KS-12a and KS-12b are readings of these two ambiguous passages. Each sender has an *initial* entry, which
+belongs to no message.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Computes the quantities that the claims of Kshemkalyani and Singhal refer to, from sets of log entries.
 
 An *entry* ((s, t), Dests) is about message t of sender s. Each d in Dests is a *fact*: "d must still get it". A process
-stores its entries in LOG; a *copy*, the packet to one destination, carries them in O_M.
+stores its entries in LOG; a copy carries them in O_M.
 
 Example: the entries ((1, 1), {2}) and ((1, 2), {3}) hold two facts. The newest clock of sender 1, the paper's TS, is 2,
 and its entries name two destinations, the paper's nd_1. A fact is *required* until its delivery, or a later send to its

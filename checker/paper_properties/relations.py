@@ -1,8 +1,8 @@
 """Claims about wider happens-before relations, which also count arrivals (C-X-1a) or extra messages (C-SA-12b).
 
 *Extra messages* are the control messages of Sanchez and Alvarez; the claims C-SA-18 ask how long a chain of them can
-delay a *copy* (the packet to one destination). The checker's causal pasts record only deliveries, so instrumented
-models keep the additional history, and set `overtaken` in their state when a delivery violates the wider order.
+delay a copy. The checker's causal pasts record only deliveries, so instrumented models keep the additional history, and
+set `overtaken` in their state when a delivery violates the wider order.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Compares three encodings of the sparse matrix of Sanchez and Alvarez, which they call "codable in linear space".
 
-The paper names no encoding, so SA-19a to SA-19c are our *readings* (interpretations) of it. A count takes 4 bytes and a
-process id 2. An *entry* is a non-zero cell; a packet has at most K entries, the algorithm's threshold.
+The paper names no encoding, so SA-19a to SA-19c are our readings of it. A count takes 4 bytes and a process id 2. An
+*entry* is a non-zero cell; a packet has at most K entries, the algorithm's threshold.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Writes and finds the stored counterexample of each refuted claim or reading: a trace, a scenario and a diagram.
 
-A *row* of the registry (checker/papers/registry/) is a claim of a paper or a *reading*, one interpretation of an
-ambiguous step. A `DecidedRow` is a row with the results of its checks.
+A *row* of the registry (checker/papers/registry/) is a claim of a paper or a reading. A `DecidedRow` is a row with the
+results of its checks.
 """
 
 from __future__ import annotations

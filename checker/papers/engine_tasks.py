@@ -2,8 +2,8 @@
 
 They search (`check`, `seek`), compare and measure (`compare`, `behaviour`, `sizes`), or use Z3 (`prove`, `bounded`,
 `minimal`), TLC (`tlc`) or simulation (`study`). The module `tasks` defines their interface. The registry has a row for
-each claim of a paper and each reading (interpretation) of an ambiguous step; a row's evidence is a list of commands
-with expected outcomes. A signal is a control message, and a fact says "message m must still reach d".
+each claim of a paper and each reading of an ambiguous step; a row's evidence is a list of commands
+with expected outcomes. A fact says "message m must still reach d".
 """
 
 from __future__ import annotations

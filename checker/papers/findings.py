@@ -1,9 +1,9 @@
 """Generate one Markdown page with all verdicts on the papers (`precede claims --findings`); see also `paper_pages`.
 
 The page shows the registered verdicts without recomputing them; `precede claims --check` does that. findings.toml lists
-the main findings, and refers to rows of the registry (claims and readings) by their ids. A reading is one
-interpretation of an ambiguous step. A row's evidence is the commands that decide it. `about` is its model, `sense`
-qualifies its verdict, `restores` is a repair, and `tried` says what was checked.
+the main findings, and refers to rows of the registry (claims and readings) by their ids. A row's evidence is the
+commands that decide it. `about` is its model, `sense` qualifies its verdict, `restores` is a repair, and `tried` says
+what was checked.
 """
 
 from __future__ import annotations

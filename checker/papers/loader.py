@@ -1,7 +1,7 @@
 """Loads and validates the registry of verdicts from registry/*.toml, and selects its rows by id.
 
-A *row* is a claim of a paper (such as C-KS-T4) or a *reading* (such as KS-3a, variant a of the ambiguous step KS-3).
-Its *evidence* is a list of commands with expected outcomes. `RegistryRow` and `Evidence` explain the keys.
+A *row* is a claim of a paper (such as C-KS-T4) or a reading (such as KS-3a). Its *evidence* is a list of commands with
+expected outcomes. `RegistryRow` and `Evidence` explain the keys.
 """
 
 from __future__ import annotations

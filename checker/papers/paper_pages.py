@@ -1,10 +1,9 @@
 """Generate the Markdown pages of `precede claims --pages`: an overview, one page per paper, and one for the rest.
 
 No verdict is recomputed here. Verdicts come from the registry, runs from the stored traces, pseudo-code from
-pseudocode.md, and prose from `paper_texts`. A *reading* such as KS-2a is one interpretation of an ambiguous step;
-the ambiguity KS-2 is called its *question*. The *registry* has a *row*, with a verdict, for each claim and reading. An
-*inquiry* is our question to a paper's authors. `parse_task` turns a row's commands into tasks, which describe their
-bounds.
+pseudocode.md, and prose from `paper_texts`. The *question* of a reading such as KS-2a is its ambiguity, KS-2. The
+*registry* has a *row*, with a verdict, for each claim and reading. An *inquiry* is our question to a paper's authors.
+`parse_task` turns a row's commands into tasks, which describe their bounds.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Decides rows of the registry: executes their evidence, each distinct task only once, and derives the verdicts.
 
-A *row* is a claim of a paper or a reading of it; its *evidence* is a list of commands with expected outcomes. A
-*reading* is one interpretation of an ambiguous step, and a *task* is one execution of such a command.
+A *row* is a claim of a paper or a reading of it; its *evidence* is a list of commands with expected outcomes. A *task*
+is one execution of such a command.
 """
 
 from __future__ import annotations

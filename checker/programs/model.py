@@ -1,6 +1,6 @@
 """Adapts an external program to the `Model` interface, so that every search can explore it.
 
-A state (`Node`) is the sequence of inputs that a process has been given. A *signal* is a control message.
+A state (`Node`) is the sequence of inputs that a process has been given.
 
 Each method of the model writes one input to the program, and turns the reply into a step (`ReplyCache`). The program
 runs on a virtual clock, which hardly moves between inputs. To reach code that depends on a timeout, a step that reads

@@ -2,7 +2,7 @@
 
 These states form a tree of nodes. The root follows `init`, and each input leads to a child. `build_step` converts the
 reply at a node into a model `Step`, resolving the ids of the messages that it transmits and delivers. The id 2.1 is the
-first message of process 2. A *signal* is a packet without a message of the application.
+first message of process 2.
 
 A program names a message only by its id, but a `Step` needs the whole `Message`, with its destinations. These are known
 for a message that the process has sent or received. A program may also deliver one that was *piggybacked*: carried

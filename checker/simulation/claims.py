@@ -4,7 +4,7 @@ The paper compares the control information of three algorithms (Jang, RST, PRS),
 for entries (the column `units`). Each claim becomes a criterion on 95 % confidence intervals over seeds. For example,
 "Jang has fewer bytes than RST" holds if the interval of the ratio Jang / RST lies below 1 at every load and size. A
 single seed gives no interval, so it decides nothing. A *point* is one algorithm with one load (unicast or multicast)
-and n processes. A *copy* is a message on its way to one destination.
+and n processes.
 """
 
 from __future__ import annotations

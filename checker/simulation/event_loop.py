@@ -1,8 +1,8 @@
 """The compiled discrete-event loop: handle sends and arrivals in time order, and deliver as early as allowed.
 
-A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). If a packet arrives
-at j before an earlier message from k, the algorithm names k as its *blocker*. The packet is buffered, and is tested
-again only after j accepts a packet from k. Its wait is *false* (needless) once all that must precede it is delivered.
+A *packet* is a copy or a signal. If a packet arrives at j before an earlier message from k, the algorithm names k as
+its *blocker*. The packet is buffered, and is tested again only after j accepts a packet from k. Its wait is *false*
+(needless) once all that must precede it is delivered.
 
 Kernels cannot allocate, so a message in transit borrows a *slot*: a row of the arrays of control information. `state`
 is the algorithm's (see `kernel_interface`), `m` is a message, `i` a sender and `j` a receiver.

@@ -1,8 +1,8 @@
 """The lists of entries that the compiled KS and Jang both keep, and their updates at a send and at a delivery.
 
 An *entry* (s, t, D) says that message t of sender s may still be undelivered at the processes in the bit set D. So a
-*copy* (a message on its way to one destination) that carries (1, 4, {2}) waits at 2 for message 4 of process 1. A list
-is sorted by *key*, which packs s and t. Empty entries are dropped, except each sender's newest.
+copy that carries (1, 4, {2}) waits at 2 for message 4 of process 1. A list is sorted by *key*, which packs s and t.
+Empty entries are dropped, except each sender's newest.
 
 To save memory, a message stores its sender's list only once, in its `slot`. What a copy would carry is derived when
 needed, by removing the message's destinations, Dests, from each D. KS leaves the copy's own destination in D; Jang

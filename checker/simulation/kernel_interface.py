@@ -1,8 +1,7 @@
 """The interface between the compiled event loop and the compiled algorithms, dispatched on the type of their state.
 
 An algorithm is a named tuple of arrays, registered with functions that update it in place. `i` (sender) and `j`
-(receiver) are processes from 0, `m` is a message, `c` a copy, and `slot` indexes m's control information. A *copy* is a
-message on its way to one destination, and a *signal* is a control message without application data.
+(receiver) are processes from 0, `m` is a message, `c` a copy, and `slot` indexes m's control information.
 """
 
 from __future__ import annotations

@@ -2,9 +2,8 @@
 
 Their counter matrices are indexed by destination first, so that compared values are adjacent in memory. Labels such as
 s1 and d1 name the steps of the algorithms in `models/`. `i` is the sender, `j` the receiver, `m` a message, `c` its
-copy for one destination, and `slot` indexes what m carries. A *reading*, such as PRS-2b, is one interpretation of an
-ambiguous step; `models/prs.py` lists them. A *causal barrier* for d names the messages that must be delivered at d
-before the next one.
+copy for one destination, and `slot` indexes what m carries. `models/prs.py` lists the readings, such as PRS-2b. A
+*causal barrier* for d names the messages that must be delivered at d before the next one.
 """
 
 from __future__ import annotations

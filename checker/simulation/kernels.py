@@ -1,8 +1,7 @@
 """The registry of compiled algorithms (kernels), and `simulate`, which runs one of them on a schedule.
 
-A *schedule* fixes all sends and arrivals. A *copy* is a message on its way to one destination, a *slot* stores what a
-message in transit carries, and a *reading* is one interpretation of an ambiguous step of a paper. A wait is *false* if
-it is needless.
+A *schedule* fixes all sends and arrivals. A *slot* stores what a message in transit carries. A wait is *false* if it is
+needless.
 """
 
 from __future__ import annotations

@@ -1,6 +1,5 @@
 """Simulate one model, compiled algorithm or external program without Spark, and return the metrics.
 
-A *kernel* is the compiled version of a model, and a *reading* is one interpretation of an ambiguous step of its paper.
 A wait is *false* if all messages that must come first are already delivered.
 """
 

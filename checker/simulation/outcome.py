@@ -1,8 +1,6 @@
 """The raw outcome of one simulated run, of a model or a kernel, and the metrics computed from it.
 
-A wait is *false* once all messages that must precede the copy are delivered. An unmeasured metric is None, never 0. A
-*copy* is a message on its way to one destination, a *signal* is a control message, and a *kernel* is a compiled
-algorithm.
+A wait is *false* once all messages that must precede the copy are delivered. An unmeasured metric is None, never 0.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """A *point* is one simulation in a study (algorithm, workload and seed). It yields a row of `tables.RESULTS`.
 
-A *reading* is one interpretation of an ambiguous step of a paper. SA is the algorithm of Sanchez and Alvarez, and K is
-its limit on matrix entries.
+SA is the algorithm of Sanchez and Alvarez, and K is its limit on matrix entries.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Build the result tables of each study. A cell is a mean over seeds with half its 95 % confidence interval.
 
-Studies are named after their algorithms (see `studies`). A *point* is one simulation, and a *copy* is a message on its
-way to one destination. Ids in titles, such as C-SA-FW1 or J-19, are listed in `checker/papers/registry`.
+Studies are named after their algorithms (see `studies`). A *point* is one simulation. Ids in titles, such as C-SA-FW1
+or J-19, are listed in `checker/papers/registry`.
 """
 
 from __future__ import annotations

@@ -4,8 +4,7 @@ The workload fixes the send times and each copy's delay; other packets (signals,
 delays. An arriving packet is offered to the model at once; if it must wait, it is offered again after every step of its
 process, oldest first. Among several steps the first is taken (internal steps take turns). Internal steps happen as soon
 as they are enabled; joint steps of all processes (view changes) never do. For the cross-check, each copy's control
-information is encoded as triples of integers and hashed to the *digest* that the kernels compute. A *copy* is a message
-on its way to one destination, a *signal* is a control message, and a *kernel* is a compiled algorithm.
+information is encoded as triples of integers and hashed to the *digest* that the kernels compute.
 
 Throughout, `p` is a process (from 1), `m` a message and `c` a copy; the last two are indices into the `Schedule`.
 """

@@ -1,7 +1,7 @@
 """Statistics over the result rows of a study: means over seeds with confidence intervals, fits, and derived metrics.
 
-A derived metric combines several columns (`tables.COLUMNS`) of one row, and is None if one was not measured. A *copy*
-is a message on its way to one destination. RST, the baseline algorithm, attaches n^2 counters to each.
+A derived metric combines several columns (`tables.COLUMNS`) of one row, and is None if one was not measured. RST, the
+baseline algorithm, attaches n^2 counters to each.
 """
 
 from __future__ import annotations

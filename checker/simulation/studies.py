@@ -1,8 +1,6 @@
 """Define the five studies (jang, prs, sa, gk, ks): the points (single simulations) that each runs at a given scale.
 
-Each is named after an algorithm in `models/`. A *copy* is a message on its way to one destination, and a *reading* is
-one interpretation of an ambiguous step of a paper. Ids such as J-21 and C-SA-FW1 are listed in
-`checker/papers/registry`.
+Each is named after an algorithm in `models/`. Ids such as J-21 and C-SA-FW1 are listed in `checker/papers/registry`.
 """
 
 from __future__ import annotations

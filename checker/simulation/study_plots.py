@@ -1,7 +1,7 @@
 """Define the plots of each study: build their panels and lines from the finished points. `plotting` renders them.
 
-Studies are named after their algorithms (see `studies`). A *point* is one simulation, and a *copy* is a message on its
-way to one destination. Ids such as PRS-4b name interpretations of ambiguous steps, listed in `models/prs.py`.
+Studies are named after their algorithms (see `studies`). A *point* is one simulation. Ids such as PRS-4b name
+interpretations of ambiguous steps, listed in `models/prs.py`.
 """
 
 from __future__ import annotations

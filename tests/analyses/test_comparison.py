@@ -1,10 +1,9 @@
 """Tests of `precede compare`, which runs two algorithms on the same schedules and finds the shortest run in which their
 facts, packet sizes or deliveries differ.
 
-A fact is a record that a message may still be undelivered at a destination. A copy is a message on its way to one
-destination, and 1.2 is the second message of process 1. The two models are the sides "a" and "b"; `more[side]`
-describes the cases in which that side has more than the other. `precede list` describes the models (ks, jang, rst,
-...).
+A fact is a record that a message may still be undelivered at a destination. Message 1.2 is the second message of
+process 1. The two models are the sides "a" and "b"; `more[side]` describes the cases in which that side has more than
+the other. `precede list` describes the models (ks, jang, rst, ...).
 """
 
 import json

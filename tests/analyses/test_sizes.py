@@ -1,7 +1,6 @@
 """Tests of `precede sizes`, which measures the control information of all packets that are reachable within a bound.
 
-Sizes are in bytes and in units, the model's own measure: counters for "rst", and facts (dependency records) for "ks". A
-copy is the packet of a message to one destination, and a signal is a control message.
+Sizes are in bytes and in units, the model's own measure: counters for "rst", and facts (dependency records) for "ks".
 """
 
 import json

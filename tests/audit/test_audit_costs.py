@@ -2,7 +2,7 @@
 compiled algorithms must agree with the Python models.
 
 A delivery is early if it overtakes a causally earlier message; `Reference` finds these from the definition. "held"
-counts the deliveries that an algorithm would delay, and a copy is a message on its way to one destination.
+counts the deliveries that an algorithm would delay.
 """
 
 import pytest

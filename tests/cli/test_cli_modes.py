@@ -1,7 +1,7 @@
 """Tests of the command line's layout: modes that replace hidden commands, grouped help, shell completion.
 
 A mode is an option, such as `check --sizes`, that does the job of a command that the help no longer lists (`sizes`). A
-claim is a statement of a paper, and a reading is one interpretation of an ambiguous step.
+claim is a statement of a paper.
 """
 
 import json

@@ -1,7 +1,4 @@
-"""Tests of loading a built-in model by name or a user's class from a file, and of the error message for each mistake.
-
-A reading is one interpretation of an ambiguous step of a paper: MY-1b selects variant b of the ambiguity MY-1.
-"""
+"""Tests of loading a built-in model by name or a user's class from a file, and of the message for each mistake."""
 
 from __future__ import annotations
 

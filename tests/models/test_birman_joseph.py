@@ -5,11 +5,10 @@ BUF is the buffer of known messages, each with the processes known to have it. B
 carries from BUF: all that d may lack (BJ-1a), those addressed to d (b), those not yet sent to d (c), or those addressed
 and not yet sent to d (d).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must still get that message. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must
+still get that message. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

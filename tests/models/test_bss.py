@@ -4,9 +4,7 @@ V is a process's vector of message counts, and T the vector on a packet. The gua
 T[i] = V[i] + 1 and T[k] <= V[k] for all other k (BSS-5a). Its variants test only the sender's component (b), only the
 others (c), or T[i] >= V[i] + 1 and the others (d).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
-the sender itself.
+The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself.
 """
 
 from __future__ import annotations

@@ -6,10 +6,9 @@ Under BSS-4a a packet carries the vectors changed since the last packet to the s
 in the rest on arrival. Under BSS-4b it carries those changed since the last message in the same group, and the receiver
 fills in the rest on delivery.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. The reference explorer
-is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
-of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
+reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
+counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -4,11 +4,10 @@ groups (BSS-3). Single steps are checked by hand, and small bounds with the refe
 BSS is the algorithm of Birman, Schiper and Stephenson. A message goes to one group. The vectors of groups to which a
 process does not belong are kept and sent (BSS-3a), dropped (b), or kept but never merged (c).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
-the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
-maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
-only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

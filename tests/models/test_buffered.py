@@ -7,12 +7,10 @@ while a packet waits (X-6).
 (X-6) says what a process does while its oldest packet is blocked: everything (a), only send (b), or nothing (c). The
 wrapped models (RST, KS, Jang, BSS) are causal-order algorithms; `Null` orders nothing.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination; an own copy goes to the sender itself. A fact ((sender, number), d) says that d must still get that
-message. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each
-violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with
-`-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
+goes to the sender itself. A fact ((sender, number), d) says that d must still get that message. The reference explorer
+is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
+of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -6,11 +6,10 @@ P1 is the coordinator: a sender sends it a request, and it forwards the message.
 through it: everything (a), only multicasts (b), or everything but own copies (c). `numbered` says which channels have
 sequence numbers: none (a), those to the coordinator (b), those from it (c), or both (d).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
-the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
-maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
-only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -9,10 +9,9 @@ The three letters of `readings` say whether a receiver records only the first li
 list excludes (a) or includes (b) the current message; and whether the second includes (a) or excludes (b) the sender's
 own messages.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. P1 is process 1. A copy
-is the packet of a message for one destination; an own copy goes to the sender itself. The reference explorer is a naive
-search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
-of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+P1 is process 1. An own copy goes to the sender itself. The reference explorer is a naive search of all reachable
+states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
+counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

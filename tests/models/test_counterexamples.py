@@ -4,9 +4,8 @@ and Singhal's propagation constraints do not require. The default readings store
 KS (Kshemkalyani and Singhal) and Jang (Jang et al.) keep logs of messages that may still be undelivered. A later
 message to d covers an earlier one: it waits for it, so the fact about the earlier one becomes redundant.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination. A fact ((sender, number), d) says that d must still get that message.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
+((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

@@ -7,11 +7,10 @@ BSS is the vector-clock broadcast of Birman, Schiper and Stephenson. V is the ve
 and deliveries (SK-1a), or only sends (b). LS holds the value of c at the last send to each process, and LU at the last
 update of each entry. T holds each sender's full vector, rebuilt on arrival (SK-2a) or on delivery (b).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination; an own copy goes to the sender itself. The reference explorer is a naive search of all reachable
-states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
+goes to the sender itself. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

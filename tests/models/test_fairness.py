@@ -3,9 +3,8 @@ receiving. The tests look for starving cycles in the reference explorer's state 
 
 A state is starving if a fair run can cycle through it for ever without delivering some message.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. The reference explorer is a naive search of all reachable states. Cases marked `sweep` are
-slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

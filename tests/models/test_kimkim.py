@@ -5,10 +5,8 @@ DP is the set of known messages that no other known message follows: the leaves 
 delivery condition. Step d3 removes from DP a delivered message's direct predecessors (KK-1a), or also its indirect ones
 (KK-1b).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination; an own copy goes to the sender itself. A fact ((sender, number), d) says that d must still get that
-message.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
+goes to the sender itself. A fact ((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

@@ -5,9 +5,8 @@ message. O_M is the part of the log that travels with a message. SR holds the cl
 each sender. SND(n) and RCV(n) are the paper's steps of a send and a receipt: SND(2) builds O_M for each destination,
 RCV(1) waits, RCV(4) merges O_M into LOG, and RCV(5) purges empty entries.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
-the sender itself. A fact ((sender, number), d) says that d must still get that message.
+The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. A fact
+((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

@@ -5,11 +5,10 @@ KS is Kshemkalyani and Singhal's algorithm. Its LOG identifies each message by (
 clock delivered from each sender. The paper's clock ticks only at sends; it also ticks at deliveries under KS-15b, and
 at internal events too under KS-15c.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender, number), d) says that
-d must still get that message. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. A fact ((sender, number), d) says that d must still get that
+message. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each
+violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with
+`-m sweep`.
 """
 
 from __future__ import annotations

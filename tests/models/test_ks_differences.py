@@ -7,12 +7,11 @@ Under KS-8b, the default, it also lists removed entries, and the receiver rebuil
 also drops entries that were sent on every channel. A later message to d covers an earlier one, whose entry then no
 longer names d.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination. A fact ((sender, number), d) says that d must still get that message; Minimality holds if exactly the
-facts that causal order requires are stored and sent. The reference explorer is a naive search of all reachable states.
-A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample.
-Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
+((sender, number), d) says that d must still get that message; Minimality holds if exactly the facts that causal order
+requires are stored and sent. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

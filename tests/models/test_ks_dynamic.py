@@ -8,10 +8,9 @@ message), and SR the last clock delivered from each sender. A view is the member
 a new id (c); or the leaver's id with a clock that starts at `INCARNATION` (d). With `announced`, the others add an
 empty entry for the new process.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. The reference explorer
-is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
-of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
+reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
+counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

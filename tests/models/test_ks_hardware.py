@@ -5,12 +5,10 @@ KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), 
 message). In plain KS, step SND(2) reduces the log for each destination. Here the receiver does that: on delivery
 (KS-9a), on arrival (b), or on delivery without deleting empty entries (c).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender, number), d) says that
-d must still get that message; Minimality holds if exactly the facts that causal order requires are stored and sent. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
+The readings are listed in checker/papers/registry/. A fact ((sender, number), d) says that d must still get that
+message; Minimality holds if exactly the facts that causal order requires are stored and sent. The reference explorer is
+a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of
+steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

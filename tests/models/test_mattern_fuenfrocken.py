@@ -6,11 +6,9 @@ them in IN. The three letters of `readings` say: whether the application takes t
 whether a multicast is refused (a), sent as successive unicasts (b), sent at once (c), or held at the receivers until
 the sender releases it (d); and whether a message is acknowledged on arrival (a) or on delivery (b).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. A copy is the packet of a message for one destination. A signal is a control message. The
-reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
-property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
-sweep`.
+The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states. A
+result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
+marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -10,11 +10,10 @@ groups, `seen` those that each member has announced, and T those on a packet.
 Variants d and e are like c, but the send waits until all members of k, or of all the sender's groups, have caught up.
 `updated` (MR-2) says whether C and K change on arrival or on delivery.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination; an own copy goes to the sender itself. A signal is a control message. The reference explorer is a naive
-search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
-of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
+goes to the sender itself. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

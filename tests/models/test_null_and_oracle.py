@@ -1,8 +1,7 @@
 """Tests of the two extreme baselines: `Null` carries no control information, and `Oracle` carries the whole causal
 past.
 
-A copy is the packet of a message for one destination. A fact ((sender, number), d) says that d must still get that
-message.
+A fact ((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

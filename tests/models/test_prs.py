@@ -6,9 +6,8 @@ deliveries. Step s3 updates CB at a send. In a receipt, d1 waits, d3 learns of d
 for the other destinations, and d6 prunes delivered pairs. A later message to d covers an earlier one, whose pair is
 then redundant.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination. A fact ((sender, number), d) says that d must still get that message.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
+((sender, number), d) says that d must still get that message.
 """
 
 from __future__ import annotations

@@ -5,12 +5,10 @@ The context graph, or view, holds the known messages, each with its direct prede
 d1 is the delivery condition. A named predecessor that is not addressed to the receiver is awaited under PS-1b and
 ignored under PS-1c; PS-1a allows only broadcasts.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination; an own copy goes to the sender itself. A signal is a control message. A fact ((sender, number), d) says
-that d must still get that message. The reference explorer is a naive search of all reachable states. A result such as
-{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
-are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
+goes to the sender itself. A fact ((sender, number), d) says that d must still get that message. The reference explorer
+is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
+of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -4,8 +4,7 @@ sends in under a minute, with the expected state counts.
 `pytest -m sweep tests/models/test_reach.py --durations=0` prints the times. They are meaningful only on an idle
 machine.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. A copy is the packet of a
-message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -7,11 +7,10 @@ deliveries from each sender. An extra message takes a column to its process, aft
 there. K=0 selects the default, n + 1; K=9 is never exceeded by three processes. The keyword arguments of `SA` select
 readings; models/sa.py describes them.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
-the sender itself. A signal is a control message. The reference explorer is a naive search of all reachable states. A
-result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
-marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. An own copy goes to the sender itself. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

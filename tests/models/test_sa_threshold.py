@@ -5,8 +5,7 @@ M[a][b] = x means that b must first deliver x messages of a; DELIV counts those 
 column, the victim, to its process, after which the sender needs only one entry there. K defaults to n + 1. The keyword
 arguments of `SA` select readings; models/sa.py describes them.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A signal is a control message. The
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. The
 reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
 property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
 sweep`.

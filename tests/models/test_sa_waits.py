@@ -4,10 +4,8 @@ waits for the next. Such chains have no bound on their length (SA-18).
 A process whose matrix of delivery constraints has more than K non-zero entries sends one column away in an extra
 (control) message. DELIV counts the deliveries from each sender.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. A signal is a control
-message. The reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run only
-with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all
+reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -6,11 +6,10 @@ The vector `last` names the latest message to each process, and SR holds the las
 sends (b); or that one, also changed by deliveries (c). `own_copy` says when a sender delivers its own copy: at the send
 (x), after the attached message (y), or like any other copy (z).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination; an own copy goes to the sender itself. A signal is a control message. The reference explorer is a naive
-search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
-of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. An own copy
+goes to the sender itself. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

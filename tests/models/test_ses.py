@@ -6,8 +6,7 @@ until d's clock has reached v. Step s3 updates V at a send, d1 is the delivery c
 other destinations. The clock also ticks at deliveries under SES-2b, and only after the timestamp is taken under SES-2c.
 SES-3b drops pairs known to be satisfied, and SES-3c sends the message's own pair.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination.
+The readings are listed in checker/papers/registry/. P1 is process 1.
 """
 
 from __future__ import annotations

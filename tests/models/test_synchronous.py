@@ -4,10 +4,9 @@ does, unless all destinations deliver in one step.
 Under KS-27a a send and its delivery are one step (a rendezvous). Under KS-27b the next send waits until the previous
 delivery is acknowledged.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. A signal is a control message. The reference explorer is a naive search of all reachable
-states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
-counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states. A
+result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
+marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -4,11 +4,10 @@ the unicasts causally does not order the multicasts.
 `Unicasts` sends all copies in the step of the send (X-7b). `InterleavedUnicasts` queues them, so other events can
 happen in between (X-7c). The inner models are causal-order algorithms, except `Null`, which orders nothing.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. A fact ((sender,
-number), d) says that d must still get that message. The reference explorer is a naive search of all reachable states. A
-result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
-marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must
+still get that message. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

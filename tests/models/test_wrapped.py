@@ -4,8 +4,7 @@ A wrapper changes how a model meets the network: it buffers arrivals (X-3), bloc
 multicasts into unicasts (X-7). Only a direct model, one without buffers, relays or control messages, can be wrapped. A
 model's load is the kind of destination sets that it supports.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

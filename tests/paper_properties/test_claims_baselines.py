@@ -1,12 +1,10 @@
 """Tests that the claims about the baseline algorithms hold in all states of small runs, and that faulty variants and
 hand-made states refute them.
 
-The first test says what each claim means. A reading is one interpretation of an ambiguous step of the paper; a
-keyword argument of the model selects it. A result such as {"C-BJ-1": 3} says that a shortest run refuting that claim
-has three steps.
+The first test says what each claim means. A keyword argument of the model selects a reading. A result such as
+{"C-BJ-1": 3} says that a shortest run refuting that claim has three steps.
 
-P1 is process 1, message 1.2 is its second message, and a copy is the packet to one destination. Cases marked `sweep`
-are slow and run only with `-m sweep`.
+P1 is process 1, and message 1.2 is its second message. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -7,12 +7,10 @@ matrix PREV counts the messages sent within MC, and CONC the later ones; a packe
 P1 sends 1.1 and then 1.2, which depends on it, MC grows to include both sends. Figure 3 still counts 1.2 in CONC,
 which is why the lemmas fail.
 
-A reading is one interpretation of an ambiguous step of the paper; a keyword argument of the model selects it. A
-result such as {"L3": 2} says that a shortest run refuting claim C-GK-L3 has two steps. The suffix -msg states a
-claim for packets.
+A keyword argument of the model selects a reading. A result such as {"L3": 2} says that a shortest run refuting claim
+C-GK-L3 has two steps. The suffix -msg states a claim for packets.
 
-P1 is process 1, message 1.2 is its second message, and a copy is the packet to one destination. Cases marked `sweep`
-are slow and run only with `-m sweep`.
+P1 is process 1, and message 1.2 is its second message. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -10,10 +10,9 @@ dependencies; ECV and MCV are their vector times. The matrix PREV counts the mes
 ones. Step E1 tests whether MCV must advance. Claim ids omit the prefix C-GK-; L stands for lemma, D for definition, PR
 for property and FC for false causality (order without dependency).
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination. The reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run
-only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. The
+reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run only with `-m
+sweep`.
 """
 
 from __future__ import annotations

@@ -6,10 +6,9 @@ that a packet waits for, and DLV the last number delivered from each sender. S2 
 of a receipt. A redundant fact has a type: 2, delivered here; 3, delivered elsewhere; 4, replaced by a later send of
 this process; 5, replaced by a send of another. Claim ids omit the prefix C-J-.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination. A fact ((sender, number), d) says that d must still get that message. The reference explorer is a naive
-search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
+((sender, number), d) says that d must still get that message. The reference explorer is a naive search of all reachable
+states. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -5,11 +5,10 @@ A process keeps a LOG of entries. The entry ((1, 2), {3}) holds one fact: "P3 mu
 without destinations is empty. A fact is required until its delivery, or a later send to the same destination, is
 known. A packet carries entries too, in the set O_M.
 
-A reading is one interpretation of an ambiguous step of the paper; a keyword argument of the model selects it. A
-result such as {"C-KS-L1": 5} says that a shortest run refuting that claim has five steps.
+A keyword argument of the model selects a reading. A result such as {"C-KS-L1": 5} says that a shortest run refuting
+that claim has five steps.
 
-P1 is process 1, message 1.2 is its second message, and a copy is the packet to one destination. Cases marked `sweep`
-are slow and run only with `-m sweep`.
+P1 is process 1, and message 1.2 is its second message. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -9,10 +9,9 @@ the steps of a send and a receipt. A later message to d covers an earlier one, w
 Claim ids omit the prefix C-KS-; L stands for lemma, T for theorem, SUF for the sufficient condition, and -msg for the
 form about packets.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
-one destination. A fact ((sender, number), d) says that d must still get that message. The reference explorer is a naive
-search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A fact
+((sender, number), d) says that d must still get that message. The reference explorer is a naive search of all reachable
+states. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

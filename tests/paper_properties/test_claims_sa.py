@@ -12,9 +12,8 @@ and deliveries only strengthen constraints. C-SA-P5: DELIV counts every delivery
 sent before it. COL: a process's own column is zero. PIG: by the pigeonhole principle, some column of a full matrix has
 two entries. SZ: sizes are O(K).
 
-The ids are listed in checker/papers/registry/. A copy is the packet of a message for one destination; an own copy goes
-to the sender itself. A signal is a control message. The reference explorer is a naive search of all reachable states.
-Cases marked `sweep` are slow and run only with `-m sweep`.
+The ids are listed in checker/papers/registry/. An own copy goes to the sender itself. The reference explorer is a naive
+search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
 
 Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """

@@ -5,9 +5,8 @@ The encodings are triples (row, column, count); grouped, with one count for each
 of the non-zero cells with their counts. K is the limit on non-zero entries, and K=0 selects the default, n + 1. An
 encoding is linear if it takes at most 8 K bytes.
 
-A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
-checker/papers/registry/. A copy is the packet of a message for one destination. The reference explorer is a naive
-search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
+The readings are listed in checker/papers/registry/. The reference explorer is a naive search of all reachable states.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

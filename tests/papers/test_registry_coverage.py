@@ -1,8 +1,7 @@
 """Tests that the registry of the papers' claims and readings is complete: it has every entry of `reference.toml`, and
 every variant that a model offers.
 
-A reading is one interpretation of an ambiguous step of a paper: KS-25a is variant a of the ambiguity KS-25. Ids of
-claims start with "C-". The registry has one row for each claim and each variant.
+Ids of claims start with "C-". The registry has one row for each claim and each variant.
 """
 
 from __future__ import annotations

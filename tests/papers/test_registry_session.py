@@ -1,9 +1,9 @@
 """Tests of the session that runs the evidence for registry rows (claims and readings): shared explorations, differences
 from the expected results, and interruption.
 
-A reading is one interpretation of an ambiguous step of a paper; the model "ks" violates Minimality under the reading
-KS-2a. Evidence is a command with its expected results, such as "violated 5" (a counterexample of 5 steps). `decide()`
-runs the evidence, and `carried` lists the evidence that was run, with its outcomes.
+The model "ks" violates Minimality under the reading KS-2a. Evidence is a command with its expected results, such as
+"violated 5" (a counterexample of 5 steps). `decide()` runs the evidence, and `carried` lists the evidence that was run,
+with its outcomes.
 """
 
 from __future__ import annotations

@@ -2,8 +2,7 @@
 a test that uses no code of precede reproduces the refutation.
 
 Each claim is a row of the registry. `about` names its model, `sense` says in what sense it fails, and `derivation` is
-the file of its independent test. A claim is second-hand if it rests on a paper known only through other papers. A
-reading is one interpretation of an ambiguous step.
+the file of its independent test. A claim is second-hand if it rests on a paper known only through other papers.
 """
 
 from __future__ import annotations

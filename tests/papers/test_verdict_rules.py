@@ -1,8 +1,8 @@
 """Tests of the rules that derive the verdict on a claim or reading from the results of its checks and proofs.
 
-A reading is one interpretation of an ambiguous step of a paper. The verdict "holds up to" means that it holds within
-the checked bounds, and "no effect" that a reading behaves like the default. An aspect is a group of properties, such as
-"delivery". The model "ks" claims Minimality and "rst" does not, so a violation of it refutes only the former.
+The verdict "holds up to" means that it holds within the checked bounds, and "no effect" that a reading behaves like the
+default. An aspect is a group of properties, such as "delivery". The model "ks" claims Minimality and "rst" does not, so
+a violation of it refutes only the former.
 """
 
 from __future__ import annotations

@@ -4,9 +4,9 @@ One solver seed by default; all three: `pytest -m sweep tests/proofs/test_claims
 
 A proof is a list of verification conditions, and may rest on inductions (proofs of invariants) that several claims
 share. A refutation is a list of conditions that must all be false. A claim that is neither proved nor refuted is open.
-A reading is one interpretation of an ambiguous step of a paper. An id names the paper and the place: C-KS-L1 is the
-claim "Lemma 1 of Kshemkalyani and Singhal", and KS-2a is reading a of their ambiguous step 2. The id lists below only
-pin which claims are refuted and which are slow; proofs/catalog.py leads to the statements.
+An id names the paper and the place: C-KS-L1 is the claim "Lemma 1 of Kshemkalyani and Singhal", and KS-2a is reading a
+of their ambiguous step 2. The id lists below only pin which claims are refuted and which are slow; proofs/catalog.py
+leads to the statements.
 
 Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """

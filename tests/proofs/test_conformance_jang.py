@@ -11,7 +11,7 @@ the fields that exist only in the proof, are computed from the run (`given`). `f
 (enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
 pseudo-code.
 
-A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

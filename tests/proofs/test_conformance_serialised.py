@@ -12,8 +12,7 @@ up one step of the model (`actions_of_step`). In its functions, `f` is the `Foll
 system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
 mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 
-A copy is the packet of a message for one destination; an own copy goes to the sender itself. Cases marked `sweep` are
-slow and run only with `-m sweep`.
+An own copy goes to the sender itself. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -11,8 +11,6 @@ A `RunMapping` says how to read the Z3 system's fields from the model (`observed
 up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
 system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
 mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
-
-A copy is the packet of a message for one destination.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ n^2; Lemma 8, that 2n identifiers suffice for chains of two. A fact says that de
 packet carries its facts in O_M. `firsts` maps each process to the destinations of its first message. A ghost is a field
 that exists only in the proof.
 
-A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

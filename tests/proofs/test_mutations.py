@@ -9,7 +9,7 @@ pseudo-code, and an omission leaves that step out of the proof's transition syst
 edit; it survives if the proof still succeeds. `BROKEN` lists edits that must be caught, `EQUIVALENT` harmless ones, and
 `SURVEYED` the known survivors among generated mutants. Claim ids are listed in proofs/catalog.py.
 
-A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,5 @@
 """Tests of `precede bounded` (bounded model checking): exit codes, one-line errors, and replayable traces.
 
-A reading is one interpretation of an ambiguous step of a paper: RST-1b is variant b of ambiguity 1 in the model `rst`.
 Exit codes: 2 is a usage error, 3 an incomplete check, 11 a violation of Delivery, 12 a violation of a safety property.
 """
 

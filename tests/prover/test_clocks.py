@@ -1,9 +1,8 @@
 """Tests that the counter axioms behind `precede prove MODEL` are true in random causally ordered runs.
 
 The prover describes a causal past by four tables of counters (see `counters`). The oracle computes them by their
-definitions from the checker's causal pasts. No algorithm takes part. A copy is a message on its way to one destination.
-The load says whether messages are unicasts, multicasts or broadcasts. With `ticks`, each delivery also uses up a
-message number, as in clocks that count all events.
+definitions from the checker's causal pasts. No algorithm takes part. The load says whether messages are unicasts,
+multicasts or broadcasts. With `ticks`, each delivery also uses up a message number, as in clocks that count all events.
 """
 
 from itertools import product

@@ -1,9 +1,9 @@
 """Tests of `precede study compare`: measurements on workloads that can be computed by hand, agreement between the
 Python models and the compiled kernels, and the command's output.
 
-A kernel is the compiled version of a model. Exit code 12 means an early delivery, 11 a missing one, 3 an incomplete
-comparison, and 75 a failing model; 2, 151 and 153 mean invalid arguments or files. In the table of errors, `words` is
-the command line and `said` a part of the expected output.
+Exit code 12 means an early delivery, 11 a missing one, 3 an incomplete comparison, and 75 a failing model; 2, 151 and
+153 mean invalid arguments or files. In the table of errors, `words` is the command line and `said` a part of the
+expected output.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Tests of the Python simulator: each built-in model delivers every message of a random workload, in causal order if it
 claims so. The oracle counts violations directly from the definition.
 
-A copy is a message on its way to one destination. A wait is needless, or false, if the required order would have
-allowed the delivery. Semantic order keeps only the dependencies that the application declares.
+A wait is needless, or false, if the required order would have allowed the delivery. Semantic order keeps only the
+dependencies that the application declares.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests of random workloads: the generated schedule has the requested distributions and depends only on the seed.
 
-A copy is a message on its way to one destination. Each process first receives `warmup` copies, and then the `measured`
-ones. In a `Schedule`, `sent`, `sender` and `number` are indexed by message; `message`, `dest` and `arrived` by copy.
+Each process first receives `warmup` copies, and then the `measured` ones. In a `Schedule`, `sent`, `sender` and
+`number` are indexed by message; `message`, `dest` and `arrived` by copy.
 """
 
 from __future__ import annotations

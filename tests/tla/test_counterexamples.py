@@ -1,7 +1,6 @@
 """Tests that TLC's counterexamples to faulty readings are as short as the engine's and replay on the Python model.
 
-A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a paper; each model lists its
-own. One case runs by default, the rest with `pytest -m sweep`.
+One case runs by default, the rest with `pytest -m sweep`.
 
 `sweep_except` marks all cases as slow except those that its second argument selects.
 """

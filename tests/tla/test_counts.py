@@ -1,7 +1,6 @@
 """Tests that TLC and the engine agree on verdict, states, transitions and depth for various channels and workloads.
 
-A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a paper; each model lists its
-own. An empty list of properties means those that the model claims.
+An empty list of properties means those that the model claims.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Tests that TLC and the engine reach the same set of states, by comparing TLC's dump state by state.
 
-"Ours" is the engine's side. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
-paper; each model lists its own.
+"Ours" is the engine's side.
 """
 
 from __future__ import annotations

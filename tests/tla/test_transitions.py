@@ -1,7 +1,6 @@
 """Tests that TLC's labelled state graph has exactly the transitions of the Python model.
 
-"Ours" is the Python side. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
-paper; each model lists its own.
+"Ours" is the Python side.
 
 `sweep_except` marks all cases as slow except those that its second argument selects.
 """

@@ -1,8 +1,7 @@
 """Tests that `precede tlc` accepts exactly the readings and bounds that a TLA+ specification declares. With any other,
 TLC would silently check a different problem.
 
-A reading is one interpretation of an ambiguous step of a paper: J-1c is variant c of the ambiguity J-1. In TLA+, it is
-a constant `J_1` whose allowed letters an ASSUME lists.
+In TLA+, it is a constant `J_1` whose allowed letters an ASSUME lists.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Loads a model: a built-in one by name, or a user's class from a Python file.
 
-A *reading* selects one interpretation of an ambiguous step of the paper: "J-3a" is variant a of ambiguity J-3. A
-*label* is a comment that gives a statement its step number in the paper; modules are instrumented to count their runs.
+A *label* is a comment that gives a statement its step number in the paper; modules are instrumented to count their
+runs.
 """
 
 from __future__ import annotations

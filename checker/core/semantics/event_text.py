@@ -1,6 +1,6 @@
 """Formats events, messages and processes, in the same way for errors, traces and diagrams.
 
-A *signal* is a control message, which carries no message of the application. A *joint* step involves all processes.
+A *joint* step involves all processes.
 """
 
 from __future__ import annotations

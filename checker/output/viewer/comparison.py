@@ -2,7 +2,7 @@
 
 A *document* is the JSON object that the viewer shows for a run. The parameter `called` is its display name, `ahead` the
 number of nearby states to precompute, and `size` its limit in bytes. A *joint* trace, written by `precede compare`,
-runs two algorithms in lockstep. A *reading* is one interpretation of an ambiguous step of a paper.
+runs two algorithms in lockstep.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Plain-language descriptions for the viewer: what a property means, and which readings of the paper a trace uses.
 
-A reading is an interpretation of an ambiguous step. The viewer itself describes the steps (app/sentences.js).
+The viewer itself describes the steps (app/sentences.js).
 """
 
 from __future__ import annotations

@@ -3,8 +3,7 @@
 Take the run "P sends a, P sends b, Q receives P's message 2". Without the first send, b is message 1, and the receipt
 names a message that does not exist. Its intent says "Q receives the packet of that send" instead, and still works.
 
-A sequence of intents is a *script*. A *signal* is a control packet without an application message; a *lasso* is a run
-whose last part repeats for ever.
+A sequence of intents is a *script*. A *lasso* is a run whose last part repeats for ever.
 """
 
 from __future__ import annotations

@@ -9,8 +9,8 @@ alternative`. The *place* says what happens, and the *alternative* which of the 
 Places are numbered in this order: sends, internal steps, the joint step, crashes, restarts, and then the receipt,
 duplication and loss of each packet in transit (see `actions`).
 
-A *slot* is a message's bit in a mask, a *timeline* the list of one process's events, and a *signal* a control packet.
-Processes count from 0 in the tables, and from 1 in the decoded values.
+A *slot* is a message's bit in a mask, and a *timeline* the list of one process's events. Processes count from 0 in the
+tables, and from 1 in the decoded values.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Explains a counterexample in words, given the violated property bit and the run that ends with the violation.
 
-A *copy* is a message on its way to one destination. A *fact* says that a message must still reach a destination;
-Minimality demands that states and packets hold exactly the facts that causal order requires.
+A *fact* says that a message must still reach a destination; Minimality demands that states and packets hold exactly the
+facts that causal order requires.
 
 The search records only which bit was violated, and where. So each function here decodes the last states of the run and
 finds the culprit again, to write, for example, "process 3 delivers 2.1 although 1.1 ... is not delivered there".

@@ -1,8 +1,7 @@
 """Kernels that intern local states, packets, held messages and joint states: equal contents get equal numbers.
 
-A *kernel* is a compiled function. Each table (see `tables`) has an open-addressing hash index `table`, which stores
-entry numbers plus 1. A *held* message is received but not yet delivered. A *joint state* combines one local state of
-each process. A *copy* is the model's own packet, and a *signal* a packet without an application message.
+Each table (see `tables`) has an open-addressing hash index `table`, which stores entry numbers plus 1. A *held* message
+is received but not yet delivered. A *joint state* combines one local state of each process.
 """
 
 # mypy: disable-error-code="no-any-return"

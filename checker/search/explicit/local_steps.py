@@ -5,8 +5,8 @@ adds the process's causal past: it sets the bit CAUSAL_ORDER in `flags` if a mes
 extends the past by the delivery, and stores the new local state and the transmitted packets.
 
 The kernels read the model's side from `ModelTables`, and write into `SpaceTables`. An *alternative* (`answer`) is one
-possible reaction of the model. A *signal* is a packet without an application message, and a *held* message is received
-but not delivered. `protocol_tables` explains *stored* and *carried* messages, which few models need.
+possible reaction of the model. A *held* message is received but not delivered. `protocol_tables` explains *stored* and
+*carried* messages, which few models need.
 
 Most arguments are numbers of table entries. `local` is the local state before the step, and `past` its causal past as
 far as the step has extended it. `current` is the send event of the message that is sent or received (0: none), and

@@ -2,7 +2,7 @@
 
 A *local step* is one process's reaction to a send, a packet or an internal event. Computing it takes two phases: a
 `call_*` method caches the model's result, then a `build_*` method adds the causal past. A *local state* is a model
-state with its causal past, and a *copy* is a packet as the model sees it. *Kernels* are compiled functions.
+state with its causal past, and a *copy* is a packet as the model sees it.
 
 Start at `compute_missing`. A search passes it the steps that it has met for the first time, such as "local state 17
 receives packet 5". Many local states differ only in their pasts, so the model is called once for their common model

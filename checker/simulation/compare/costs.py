@@ -1,8 +1,6 @@
 """Measure the costs (bytes, packets, latency, memory) of one simulated run, defined alike for all algorithms.
 
-`MeasuredSimulation` runs a Python model. `run_kernel` runs its compiled version, and gives the same measurements. A
-*copy* is a message on its way to one destination, a *signal* is a control message, and a *kernel* is a compiled
-algorithm.
+`MeasuredSimulation` runs a Python model. `run_kernel` runs its compiled version, and gives the same measurements.
 """
 
 from __future__ import annotations

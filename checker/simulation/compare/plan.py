@@ -1,8 +1,6 @@
 """Load the models of a comparison, then plan and execute its runs (every model under every workload).
 
-Finished runs of built-in models are cached in a folder. Progress reports include an estimate of the time left. A *copy*
-is a message on its way to one destination. A *reading* is one interpretation of an ambiguous step of a paper. A
-*kernel* is the compiled version of a model.
+Finished runs of built-in models are cached in a folder. Progress reports include an estimate of the time left.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """The formats of the commands that measure and compare: `bench`, `growth`, `ablate`, `sizes`, `assumptions`, `compare`.
 
-A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter. A *label* is the paper's number
-for a statement of the model. A *copy* is a message to one destination.
+A *label* is the paper's number for a statement of the model.
 """
 
 from __future__ import annotations

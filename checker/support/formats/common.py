@@ -1,7 +1,4 @@
-"""The class `Format`, and groups of fields that several formats share.
-
-A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter. A *signal* is a control message.
-"""
+"""The class `Format`, and groups of fields that several formats share."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The schemas of the JSON results of shrinking a counterexample (`SHRUNK`) and of guided random search (`SEEK`).
-
-A *reading* is an interpretation of an ambiguous step of a paper.
-"""
+"""The schemas of the JSON results of shrinking a counterexample (`SHRUNK`) and of guided random search (`SEEK`)."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
 """The schemas of the JSON results of the Z3-based commands.
 
 `PROOFS`: the written proofs of the papers' claims. `BOUNDED`: bounded model checking. `MINIMAL`: smallest sets of
-control information. `THEOREM`: the automatic proof of a model. A *reading* is an interpretation of an ambiguous step of
-a paper. A *copy* is a message on its way to one destination, and a *fact* says "process d must still get message m".
+control information. `THEOREM`: the automatic proof of a model. A *fact* says "process d must still get message m".
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The formats of the results of `precede check`, `precede demo` and `precede list`.
 
-A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter. A *label* is the paper's number
-for a statement of the model. The engine *histories* explores process states with their causal pasts, not global states.
+A *label* is the paper's number for a statement of the model. The engine *histories* explores process states with their
+causal pasts, not global states.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """The schemas of the JSON files in the folder of a Spark exploration, and of the result of `precede query`.
 
-A *level* is the set of states at one depth of the breadth-first search. A *fingerprint* is a hash of a state. A
-*reading* is an interpretation of an ambiguous step of a paper, selected by a letter.
+A *level* is the set of states at one depth of the breadth-first search. A *fingerprint* is a hash of a state.
 """
 
 from __future__ import annotations

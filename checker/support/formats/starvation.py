@@ -1,7 +1,6 @@
 """The schema of the JSON result of `precede check --silence`, which measures sender starvation.
 
-A *silence* is a period in which a process wants to send, but the algorithm does not let it. A *reading* is an
-interpretation of an ambiguous step of a paper, selected by a letter.
+A *silence* is a period in which a process wants to send, but the algorithm does not let it.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """The JSON schemas of simulations.
 
-A *study* repeats a paper's experiment, and is named by its authors; a *point* is one setting of it. A *copy* is a
-message to one destination. A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter.
+A *study* repeats a paper's experiment, and is named by its authors; a *point* is one setting of it.
 """
 
 from __future__ import annotations

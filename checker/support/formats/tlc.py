@@ -1,7 +1,6 @@
 """The schemas of the JSON results of cross-checks with the model checker TLC: of one model, one trace, or many runs.
 
-The *manifest* lists the project's TLC runs with their expected results. A *reading* is an interpretation
-of an ambiguous step of a paper, selected by a letter.
+The *manifest* lists the project's TLC runs with their expected results.
 """
 
 from __future__ import annotations

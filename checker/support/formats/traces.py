@@ -1,7 +1,6 @@
 """The schemas of a trace file (one recorded run) and of the JSON result of replaying it.
 
-A *reading* is an interpretation of an ambiguous step of a paper. A *signal* is a control message, a *joint* step
-involves all processes, and 1.2 is the second message of process 1.
+A *joint* step involves all processes, and 1.2 is the second message of process 1.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The schema of the JSON result of `precede claims` and `precede readings`: a verdict with evidence for each row.
 
-A *row* is a claim of a paper, or a *reading*, which is one interpretation of an ambiguous step. The *registry*
-(`checker/papers`) lists all rows, with their expected verdicts and the checks that serve as evidence.
+A *row* is a claim of a paper, or a reading. The *registry* (`checker/papers`) lists all rows, with their expected
+verdicts and the checks that serve as evidence.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Translates a verification problem into TLC's input: TLA+ modules, and a .cfg file with constants and invariants.
 
-A *reading* is one interpretation, named by a letter, of an ambiguous step of a paper; *settings* are the model's
-parameters. A *claim* is a paper's statement, with an id such as C-KS-L1 (listed in `CLAIMS`).
+*Settings* are the model's parameters. A *claim* is a paper's statement, with an id such as C-KS-L1 (listed in
+`CLAIMS`).
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Formats the result of the model checker TLC for the terminal, alone and beside precede's result (`ours`).
-
-A model's *readings* are the chosen interpretations of ambiguous steps of its paper, each an id with a letter.
-"""
+"""Formats the result of the model checker TLC for the terminal, alone and beside precede's result (`ours`)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Runs TLC on a verification problem: writes its input, builds the command line, and turns its output into a result.
 
-TLC is the model checker for TLA+. A *reading* is one interpretation, named by a letter, of a paper's ambiguous step.
+TLC is the model checker for TLA+.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """Converts the states and control information of Python models to the values of their TLA+ specifications.
 
 `map_value` has the default rules. `STATE_MAPPINGS` lists the models whose specification names or structures values
-differently from the Python code. *Control information* is what an algorithm adds to a packet; a *signal* is a packet
-without an application message. Variables such as LOG, CI and DLV keep the names from the papers, and each model in
-`precede.models` explains its own. KS is the algorithm of Kshemkalyani and Singhal; its log entry ((s, t), D) says that
-message t of process s must still reach the destinations D.
+differently from the Python code. *Control information* is what an algorithm adds to a packet. Variables such as LOG, CI
+and DLV keep the names from the papers, and each model in `precede.models` explains its own. KS is the algorithm of
+Kshemkalyani and Singhal; its log entry ((s, t), D) says that message t of process s must still reach the destinations
+D.
 """
 
 from __future__ import annotations

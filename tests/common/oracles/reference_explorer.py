@@ -1,8 +1,8 @@
 """A naive explorer, written from the manual in docs/: the oracle for all engines.
 
-It calls models directly. Of the checker it uses only the value types `Bounds` and `Past`. A signal is a control
-message. A `Sent` is a message with the causal past of its send. A fact says that a message must still reach a
-destination. `violations` are the names of violated properties.
+It calls models directly. Of the checker it uses only the value types `Bounds` and `Past`. A `Sent` is a message with
+the causal past of its send. A fact says that a message must still reach a destination. `violations` are the names of
+violated properties.
 """
 
 from __future__ import annotations

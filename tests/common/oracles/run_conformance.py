@@ -5,8 +5,7 @@ the model and computes its state by its own actions alone. Its enabled actions a
 suits models with internal steps, signals (control messages), relays, or several actions per step.
 
 `first_difference` is the entry point. A `RunMapping` says how the fields and actions of system and model correspond.
-`steps` selects the steps of the paper's pseudo-code that the system includes, so that a test can omit
-one. A copy is a message on its way to one destination.
+`steps` selects the steps of the paper's pseudo-code that the system includes, so that a test can omit one.
 """
 
 from __future__ import annotations

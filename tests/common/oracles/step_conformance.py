@@ -4,9 +4,9 @@ The transition system has two Z3 actions, send and receive, each with a guard an
 of a real run, the action is evaluated on the concrete state before it. Its guard, fields, causal pasts and ghost
 variables (proof-only state) must match the run.
 
-`first_difference` is the entry point. A `StepMapping` says how the fields of system and model correspond.
-Throughout, process j sends or receives message M. `steps` selects the steps of the paper's pseudo-code that the
-system includes, so that a test can omit one. A copy is a message on its way to one destination.
+`first_difference` is the entry point. A `StepMapping` says how the fields of system and model correspond. Throughout,
+process j sends or receives message M. `steps` selects the steps of the paper's pseudo-code that the system includes, so
+that a test can omit one.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Tests of trace files with signals, buffers, joint steps and faults: round trip, replay, files of older versions, and
 rejection of inconsistent steps.
 
-A signal is a control message, and a joint step is a step of all processes together. Message 1.2 is the second message
-of process P1, and `send(1, 2)` is a send from P1 to P2. In the JSON, "met" marks a packet received in the step that
-sent it, and "held" lists buffered messages. A replay reports the violation as "there" if it occurs again.
+A joint step is a step of all processes together. Message 1.2 is the second message of process P1, and `send(1, 2)` is a
+send from P1 to P2. In the JSON, "met" marks a packet received in the step that sent it, and "held" lists buffered
+messages. A replay reports the violation as "there" if it occurs again.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Tests of guided random search (`precede seek`): it finds planted and known bugs with up to five processes, and the
 same seed gives the same runs.
 
-A walk is one random run. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
-paper; each model lists its own. A replay reports "there" if the violation is reproduced.
+A walk is one random run. A replay reports "there" if the violation is reproduced.
 
 `Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
 if any, are the ids of these cases.

@@ -1,8 +1,7 @@
 """Tests of counterexample shrinking: the smaller run still violates the property and is locally or provably minimal.
 
 A size is a tuple (processes, sends, steps, destinations). 2.1 is the first message of process 2. Ids such as C-J-B1
-name the stored counterexamples in proofs/refutations. A reading such as KS-2a is one interpretation (variant a) of an
-ambiguous step (KS-2) of a paper; each model lists its own. A replay reports "there" if the violation is reproduced.
+name the stored counterexamples in proofs/refutations. A replay reports "there" if the violation is reproduced.
 
 `Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
 if any, are the ids of these cases.

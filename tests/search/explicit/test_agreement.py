@@ -1,7 +1,6 @@
 """Tests that the compiled engine finds the same states, counts and counterexample lengths as the reference explorer.
 
-The reference explorer is a naive search in plain Python. A reading such as KS-2a is one interpretation (variant a) of
-an ambiguous step (KS-2) of a paper; each model lists its own. `BROKEN` lists faulty ones.
+The reference explorer is a naive search in plain Python. `BROKEN` lists faulty ones.
 
 The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
 `sweep_except` marks all cases as slow except those that its second argument selects.

@@ -1,8 +1,7 @@
 """Tests of the exact state counts and counterexample lengths of the algorithms RST, KS and Jang. TLC finds the same
 numbers.
 
-A model's claims are the properties that it is meant to satisfy. A reading such as KS-2a is one interpretation (variant
-a) of an ambiguous step (KS-2) of a paper; each model lists its own.
+A model's claims are the properties that it is meant to satisfy.
 """
 
 from __future__ import annotations

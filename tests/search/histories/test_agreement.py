@@ -2,8 +2,7 @@
 
 The histories engine computes the reachable process states and packets without building global states, and pairs them by
 their causal pasts. Full pasts keep all detail; light pasts are a coarser abstraction, and `weight` selects between
-them. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a paper; each model lists
-its own.
+them.
 
 `Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
 if any, are the ids of these cases. `sweep_except` marks all cases as slow except those that its second argument

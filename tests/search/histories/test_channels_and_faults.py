@@ -1,8 +1,7 @@
 """Tests the histories engine against the explicit-state engine on FIFO channels and with faults.
 
 The histories engine computes the reachable process states and packets without building global states, and pairs them by
-their causal pasts. It may over-approximate, and then says so in a note. A reading such as GK-1a is one interpretation
-of an ambiguous step of a paper.
+their causal pasts. It may over-approximate, and then says so in a note.
 
 `Bounds(n, s)` allows n processes and s sends.
 """

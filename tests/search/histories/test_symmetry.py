@@ -1,8 +1,7 @@
 """Tests of symmetry reduction in the histories engine: the same verdicts and state counts as the unreduced search.
 
 That engine computes the reachable process states and packets without building global states. The reduction exploits
-that processes can be renamed. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of
-a paper; each model lists its own.
+that processes can be renamed.
 
 `Bounds(n, s)` allows n processes and s sends.
 """

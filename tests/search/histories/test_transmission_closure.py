@@ -2,9 +2,8 @@
 (signals).
 
 That engine builds no global states. Its fixed point (the closure) must contain exactly the reachable process states and
-packets, or stay undecided. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
-paper; each model lists its own. A name such as `rst@any` selects a version of the model with a receive buffer. A joint
-step changes all processes at once.
+packets, or stay undecided. A name such as `rst@any` selects a version of the model with a receive buffer. A joint step
+changes all processes at once.
 
 `Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
 if any, are the ids of these cases. `sweep_except` marks all cases as slow except those that its second argument
