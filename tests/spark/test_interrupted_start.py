@@ -1,4 +1,4 @@
-"""Tests that a command which is stopped while Spark starts, or later, ends with 130 and leaves no process behind."""
+"""Tests that a command which is stopped while Spark starts, or later, says so and leaves no process behind."""
 
 import os
 import signal
@@ -65,7 +65,9 @@ def test_no_process_is_left(command, moment, number, tmp_path):
         finally:
             for left in list_processes(tmp_path):
                 os.kill(left, signal.SIGKILL)
-    if number != signal.SIGKILL:
+    if command == "explore":  # like every search that is stopped, it reports what it has found: incomplete
+        assert (process.returncode, errors) == (3, "")
+    elif number != signal.SIGKILL:
         assert (process.returncode, errors.splitlines()[-1]) == (130, "precede: interrupted")
         assert "Traceback" not in errors
     assert command != "study" or "points; starting Spark" in errors, "the progress also goes into a pipe"
