@@ -14,8 +14,8 @@ from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.proofs.framework.conditions import Condition
 from precede.proofs.framework.prover import Prover
-from .smt.solver import Script
-from .smt.terms import Symbol, Term, not_
+from .trusted.smt.solver import Script
+from .trusted.smt.terms import Symbol, Term, not_
 
 HEADER = "; A verification condition of precede: the hypotheses and the negated goal. It is valid if they are unsat.\n"
 STATUS = {"proved": "unsat", "refuted": "sat", "open": "unknown"}

@@ -14,9 +14,9 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent, required_on_copy
 from precede.checker.prover.invariants.base import axioms as clock_axioms
 from precede.checker.prover.invariants.base import templates
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.smt.evaluation import Interpretation
-from precede.checker.prover.symexec.algorithm import DEST, ME, NUMBER, SENDER, TO
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.smt.evaluation import Interpretation
+from precede.checker.prover.trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER, TO
 from precede.models import Message
 
 k, t, d = clock_axioms.k, clock_axioms.t, clock_axioms.d

@@ -27,10 +27,10 @@ from precede.checker.prover.invariants.base.axioms import (
 )
 from precede.checker.prover.invariants.network import axioms as network_axioms
 from precede.checker.prover.invariants.network.axioms import KNOWN
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.smt.solver import check_implication
-from precede.checker.prover.smt.terms import ONE, ZERO, and_, eq, exists, forall, implies, ite, le, not_, or_
-from precede.checker.prover.symexec.algorithm import DEST, ME, NUMBER, SENDER
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.smt.solver import check_implication
+from precede.checker.prover.trusted.smt.terms import ONE, ZERO, and_, eq, exists, forall, implies, ite, le, not_, or_
+from precede.checker.prover.trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER
 
 P, N = smt.PROCESS, smt.INT
 HAS_SEND = smt.Symbol("the past of q has the send of k.t", (P, P, N), smt.BOOL)

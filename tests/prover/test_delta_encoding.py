@@ -10,12 +10,18 @@ import pytest
 
 from precede import prove
 from precede.checker.prover.invariants.network.delta_templates import SENT, _would_transmit
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.symexec.algorithm import ME, TO
-from precede.checker.prover.symexec.delta_encoding import add_decoded_values
-from precede.checker.prover.symexec.protocol import Handler, Move, SymbolicProtocol, Transmission, translate_protocol
-from precede.checker.prover.symexec.shapes import Cell
-from precede.checker.prover.symexec.values import Branch
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.symexec.algorithm import ME, TO
+from precede.checker.prover.trusted.symexec.delta_encoding import add_decoded_values
+from precede.checker.prover.trusted.symexec.protocol import (
+    Handler,
+    Move,
+    SymbolicProtocol,
+    Transmission,
+    translate_protocol,
+)
+from precede.checker.prover.trusted.symexec.shapes import Cell
+from precede.checker.prover.trusted.symexec.values import Branch
 from tests.common.fixtures.provable_groups import GroupsAll
 from tests.common.fixtures.provable_habits import ChangedOnly, Rebuilt
 

@@ -9,8 +9,8 @@ from random import Random
 
 import pytest
 
-from precede.checker.prover.symexec import values as sym
-from precede.checker.prover.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec import values as sym
+from precede.checker.prover.trusted.symexec.values import Unsupported
 from tests.common.fixtures.python_programs import function_source
 from tests.common.oracles.cpython_comparison import compare_function
 

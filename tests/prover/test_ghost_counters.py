@@ -17,9 +17,9 @@ from precede.checker.prover.invariants.ghost_counters.sampling import KNOWN, PAC
 from precede.checker.prover.invariants.network import axioms as network_axioms
 from precede.checker.prover.invariants.network.sampling import random_events
 from precede.checker.prover.invariants.network.step_evaluation import bind_queue_heads, bind_solutions
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.symexec.algorithm import DEST, NUMBER
-from precede.checker.prover.symexec.prompt_protocol import translate_prompt
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.symexec.algorithm import DEST, NUMBER
+from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
 from tests.common.fixtures import provable_signals as signals
 
 NOW, THEN, LATER = map(axioms.counter_symbols, ("now", "then", "later"))

@@ -16,12 +16,12 @@ from precede.checker.prover.invariants.network.conditions import NetworkConditio
 from precede.checker.prover.invariants.network.redundant_fields import VARYING
 from precede.checker.prover.invariants.network.sampling import Observer, observe_traffic, random_events
 from precede.checker.prover.invariants.network.step_evaluation import bind_solutions
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.symexec.algorithm import DEST, NUMBER, SENDER
-from precede.checker.prover.symexec.batches import BatchInterpreter
-from precede.checker.prover.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.symexec.concrete import tabulate
-from precede.checker.prover.symexec.protocol import SymbolicProtocol, translate_protocol
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.symexec.algorithm import DEST, NUMBER, SENDER
+from precede.checker.prover.trusted.symexec.batches import BatchInterpreter
+from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.concrete import tabulate
+from precede.checker.prover.trusted.symexec.protocol import SymbolicProtocol, translate_protocol
 from precede.models import Signal
 from tests.common.fixtures import provable_loops, provable_protocols
 

@@ -13,7 +13,7 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import axioms, houdini
-from precede.checker.prover.smt import terms
+from precede.checker.prover.trusted.smt import terms
 from precede.checker.support import formats
 from tests.common.fixtures import provable
 

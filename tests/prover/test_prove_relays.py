@@ -16,8 +16,8 @@ from precede.checker.prover.invariants.network.sampling import observe_traffic
 from precede.checker.prover.invariants.outcome import CRASH_LEMMA, CRASH_LIVENESS_LEMMA, Outcome
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.long_runs import run_long
-from precede.checker.prover.symexec.protocol import Traffic
-from precede.checker.prover.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.protocol import Traffic
+from precede.checker.prover.trusted.symexec.values import Unsupported
 from precede.checker.support.errors import UsageError
 from precede.models.bss import BSS
 from tests.common.fixtures import provable_loops, provable_relays

@@ -12,15 +12,15 @@ from random import Random
 
 import pytest
 
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.smt.evaluation import Interpretation
-from precede.checker.prover.smt.solver import check_implication, is_valid, operator_axioms
-from precede.checker.prover.smt.terms import MEMBER, group
-from precede.checker.prover.symexec import shapes
-from precede.checker.prover.symexec.concrete import ValueReader, tabulate, to_immutable
-from precede.checker.prover.symexec.interpreter import Interpreter
-from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
-from precede.checker.prover.symexec.values import Unsupported
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.smt.evaluation import Interpretation
+from precede.checker.prover.trusted.smt.solver import check_implication, is_valid, operator_axioms
+from precede.checker.prover.trusted.smt.terms import MEMBER, group
+from precede.checker.prover.trusted.symexec import shapes
+from precede.checker.prover.trusted.symexec.concrete import ValueReader, tabulate, to_immutable
+from precede.checker.prover.trusted.symexec.interpreter import Interpreter
+from precede.checker.prover.trusted.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
+from precede.checker.prover.trusted.symexec.values import Unsupported
 
 NUMBER, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)
 VECTOR = Vector(tuple, NUMBER)

@@ -28,12 +28,12 @@ from precede.checker.prover.invariants.strategies import (
 )
 from precede.checker.prover.invariants.weak_order.conditions import WeakConditions
 from precede.checker.prover.long_runs import run_long
-from precede.checker.prover.symexec.algorithm import translate_direct
-from precede.checker.prover.symexec.batches import BatchInterpreter
-from precede.checker.prover.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.symexec.delta_encoding import add_decoded_values
-from precede.checker.prover.symexec.prompt_protocol import translate_prompt
-from precede.checker.prover.symexec.protocol import translate_protocol
+from precede.checker.prover.trusted.symexec.algorithm import translate_direct
+from precede.checker.prover.trusted.symexec.batches import BatchInterpreter
+from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.delta_encoding import add_decoded_values
+from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
+from precede.checker.prover.trusted.symexec.protocol import translate_protocol
 from precede.models.catalog import CATALOG
 from tests.common.fixtures.provable_loops import Walrus
 from tests.common.support.mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on

@@ -21,9 +21,9 @@ from precede.checker.prover.invariants.base import axioms as clock_axioms
 from precede.checker.prover.invariants.weak_order import axioms as weak
 from precede.checker.prover.invariants.weak_order.conditions import WAIT_RULES
 from precede.checker.prover.invariants.weak_order.sampling import EventGraph, InterpretationBuilder
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.smt.evaluation import Interpretation
-from precede.checker.prover.symexec.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, translate_direct
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.smt.evaluation import Interpretation
+from precede.checker.prover.trusted.symexec.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, translate_direct
 from precede.models import Model, Packet, Step
 
 k, t = clock_axioms.k, clock_axioms.t

@@ -30,10 +30,10 @@ from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, verdict_exit_code
 from ..long_runs import LongRuns
 from ..smtlib import Query
-from ..symexec import hypotheses as translation_hypotheses
-from ..symexec.algorithm import CONTROL, STATE
-from ..symexec.protocol import SIGNAL
-from ..symexec.values import Unsupported
+from ..trusted.symexec import hypotheses as translation_hypotheses
+from ..trusted.symexec.algorithm import CONTROL, STATE
+from ..trusted.symexec.protocol import SIGNAL
+from ..trusted.symexec.values import Unsupported
 from .base.candidates import Conjunct
 from .base.conditions import LIVENESS, SYSTEM, Condition
 from .ghost_counters.strategy import TERMINATION_HYPOTHESIS

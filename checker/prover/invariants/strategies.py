@@ -28,16 +28,16 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.support.errors import UsageError
 from precede.proofs.framework.solver import defer_signals
-from ..smt.evaluation import Interpretation
-from ..symexec.algorithm import STATE, SymbolicAlgorithm, translate_direct
-from ..symexec.batches import BatchInterpreter
-from ..symexec.buffer_loops import translate_with_loops
-from ..symexec.delta_encoding import DecodingModel
-from ..symexec.loop_variables import has_message
-from ..symexec.protocol import SymbolicProtocol, translate_protocol
-from ..symexec.rewrite_advice import BUFFER_LOOP
-from ..symexec.shapes import has_groups, walk_shapes
-from ..symexec.values import Unsupported
+from ..trusted.smt.evaluation import Interpretation
+from ..trusted.symexec.algorithm import STATE, SymbolicAlgorithm, translate_direct
+from ..trusted.symexec.batches import BatchInterpreter
+from ..trusted.symexec.buffer_loops import translate_with_loops
+from ..trusted.symexec.delta_encoding import DecodingModel
+from ..trusted.symexec.loop_variables import has_message
+from ..trusted.symexec.protocol import SymbolicProtocol, translate_protocol
+from ..trusted.symexec.rewrite_advice import BUFFER_LOOP
+from ..trusted.symexec.shapes import has_groups, walk_shapes
+from ..trusted.symexec.values import Unsupported
 from .base import incremental_templates, user_properties
 from .base.candidates import Conjunct
 from .base.conditions import DirectConditions

@@ -38,12 +38,12 @@ from precede.checker.support.verdicts import Verdict, require_evidence, worst_ex
 from precede.proofs.framework.solver import defer_signals
 from ..long_runs import STUCK_CALL, run_long
 from ..smtlib import Query, render_terms
-from ..symexec import hypotheses
-from ..symexec.algorithm import CONTROL, STATE
-from ..symexec.bookkeeping import Bookkeeping, ignoring_bookkeeping
-from ..symexec.obstacles import add_other_obstacles
-from ..symexec.protocol import SymbolicProtocol
-from ..symexec.values import FieldIsUsed, Unsupported
+from ..trusted.symexec import hypotheses
+from ..trusted.symexec.algorithm import CONTROL, STATE
+from ..trusted.symexec.bookkeeping import Bookkeeping, ignoring_bookkeeping
+from ..trusted.symexec.obstacles import add_other_obstacles
+from ..trusted.symexec.protocol import SymbolicProtocol
+from ..trusted.symexec.values import FieldIsUsed, Unsupported
 from .base import user_properties
 from .base.candidates import Conjunct
 from .base.conditions import Condition, Theory

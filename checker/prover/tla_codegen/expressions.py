@@ -19,13 +19,13 @@ from typing import Any, NamedTuple
 
 from precede.checker.tlc.cross_check.custom_specs import variable_name
 from precede.models import Message
-from ..smt import terms as smt
-from ..smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
-from ..symexec import shapes
-from ..symexec.algorithm import NUMBER, STATE
-from ..symexec.item_order import HeadChoice
-from ..symexec.operators import UNKNOWN_KEYS, default_value, is_defaultdict
-from ..symexec.shapes import (
+from ..trusted.smt import terms as smt
+from ..trusted.smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
+from ..trusted.symexec import shapes
+from ..trusted.symexec.algorithm import NUMBER, STATE
+from ..trusted.symexec.item_order import HeadChoice
+from ..trusted.symexec.operators import UNKNOWN_KEYS, default_value, is_defaultdict
+from ..trusted.symexec.shapes import (
     Cell,
     Entries,
     Fields,
@@ -38,7 +38,7 @@ from ..symexec.shapes import (
     field_names,
     to_cells,
 )
-from ..symexec.values import (
+from ..trusted.symexec.values import (
     LOGGER,
     SEQUENCES,
     Branch,

@@ -22,19 +22,19 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
 from precede.checker.tlc.cross_check.custom_specs import COARSER_MARKER, GENERATED_MARKER
 from precede.models import Model
-from ..smt import terms as smt
-from ..smt.solver import is_valid
-from ..symexec import algorithm as direct
-from ..symexec import values as sym
-from ..symexec.algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action
-from ..symexec.classes import is_dict_record
-from ..symexec.heap import Sharing
-from ..symexec.interpreter import Interpreter
-from ..symexec.obstacles import add_other_obstacles
-from ..symexec.prompt_protocol import simplify_without_self_sends
-from ..symexec.protocol import FROM, SIGNAL, Handler, Move, translate_protocol
-from ..symexec.shapes import AnyOrder, Entries, Fields, Fixed, Shape, arbitrary_value, get_part, walk_shapes
-from ..symexec.values import Branch, SymCollection, Unsupported, Value
+from ..trusted.smt import terms as smt
+from ..trusted.smt.solver import is_valid
+from ..trusted.symexec import algorithm as direct
+from ..trusted.symexec import values as sym
+from ..trusted.symexec.algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action
+from ..trusted.symexec.classes import is_dict_record
+from ..trusted.symexec.heap import Sharing
+from ..trusted.symexec.interpreter import Interpreter
+from ..trusted.symexec.obstacles import add_other_obstacles
+from ..trusted.symexec.prompt_protocol import simplify_without_self_sends
+from ..trusted.symexec.protocol import FROM, SIGNAL, Handler, Move, translate_protocol
+from ..trusted.symexec.shapes import AnyOrder, Entries, Fields, Fixed, Shape, arbitrary_value, get_part, walk_shapes
+from ..trusted.symexec.values import Branch, SymCollection, Unsupported, Value
 from . import expressions
 from .expressions import SEPARATOR, DefinitionWriter, RecordType, Verbatim, is_unchanged, quote, state_variables
 

@@ -22,19 +22,19 @@ import numpy as np
 
 from precede.checker.prover.invariants.base.sampling import Samples
 from precede.checker.prover.invariants.network.sampling import bind_queue_heads, evaluate_steps
-from precede.checker.prover.smt import terms as smt
-from precede.checker.prover.smt.evaluation import Interpretation
-from precede.checker.prover.symexec import shapes
-from precede.checker.prover.symexec import values as sym
-from precede.checker.prover.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
-from precede.checker.prover.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.symexec.concrete import field_values, tabulate
-from precede.checker.prover.symexec.operators import Slice
-from precede.checker.prover.symexec.preconditions import components, forget_checked_caches
-from precede.checker.prover.symexec.queue_scans import ScanInterpreter
-from precede.checker.prover.symexec.scopes import OneShotIterator
-from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
-from precede.checker.prover.symexec.values import SymString, Words
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.smt.evaluation import Interpretation
+from precede.checker.prover.trusted.symexec import shapes
+from precede.checker.prover.trusted.symexec import values as sym
+from precede.checker.prover.trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.concrete import field_values, tabulate
+from precede.checker.prover.trusted.symexec.operators import Slice
+from precede.checker.prover.trusted.symexec.preconditions import components, forget_checked_caches
+from precede.checker.prover.trusted.symexec.queue_scans import ScanInterpreter
+from precede.checker.prover.trusted.symexec.scopes import OneShotIterator
+from precede.checker.prover.trusted.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
+from precede.checker.prover.trusted.symexec.values import SymString, Words
 from precede.models import Message, Packet
 
 INT, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)

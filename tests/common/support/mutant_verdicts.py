@@ -9,9 +9,9 @@ from contextlib import suppress
 from functools import cache
 
 from precede.checker.prover.invariants.base.houdini import RESOURCE_LIMITS
-from precede.checker.prover.smt import terms
-from precede.checker.prover.smt.small_scope import SmallScope
-from precede.checker.prover.smt.solver import check_implication
+from precede.checker.prover.trusted.smt import terms
+from precede.checker.prover.trusted.smt.small_scope import SmallScope
+from precede.checker.prover.trusted.smt.solver import check_implication
 from precede.proofs.framework.solver import Undecided
 
 PROVED, KILLED, UNDECIDED = "proved", "killed", "undecided"

@@ -14,10 +14,26 @@ from functools import cache
 from typing import NamedTuple
 
 from precede.models import Message
-from ...smt import terms as smt
-from ...smt.evaluation import Tables
-from ...smt.terms import INT, ONE, PROCESS, RANK, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, lt, plus
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Tables
+from ...trusted.smt.terms import (
+    INT,
+    ONE,
+    PROCESS,
+    RANK,
+    ZERO,
+    Symbol,
+    Term,
+    and_,
+    eq,
+    forall,
+    implies,
+    ite,
+    le,
+    lt,
+    plus,
+)
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
 
 CLOCK = Symbol("clock", (PROCESS, INT, PROCESS), INT)
 """clock(k, t, q): how many messages of q are in the past of the send of k.t, without k.t itself."""

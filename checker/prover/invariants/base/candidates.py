@@ -15,9 +15,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, compile_term, holds_in_all
-from ...smt.terms import BOOL, INT, PROCESS, Term
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, compile_term, holds_in_all
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Term
 from . import templates
 from .templates import Slot, Template
 

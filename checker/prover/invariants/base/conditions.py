@@ -14,9 +14,9 @@ from functools import cache
 from itertools import product
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as smt
-from ...smt.terms import Term, message_group
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import Term, message_group
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
 from . import axioms
 from .candidates import Conjunct
 

@@ -15,10 +15,10 @@ from typing import Any
 from precede.checker.core.causal_past import Past, Sent
 from precede.models import Message, Packet
 from precede.proofs.framework.solver import defer_signals
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation
-from ...smt.solver import is_valid
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, SymbolicAlgorithm
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation
+from ...trusted.smt.solver import is_valid
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, SymbolicAlgorithm
 from . import axioms
 from .axioms import CLOCK, d, k
 from .candidates import Conjunct

@@ -10,8 +10,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 
-from ...smt.solver import SolverResult, check_implication
-from ...smt.terms import Term
+from ...trusted.smt.solver import SolverResult, check_implication
+from ...trusted.smt.terms import Term
 from .candidates import CandidateGenerator, Conjunct
 from .conditions import Condition, Theory
 

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import permutations, product
 
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, holds_in_all
-from ...smt.terms import BOOL, INT, PROCESS, Term, forall, implies, lt
-from ...symexec.algorithm import CONTROL, ME, SENDER, STATE, TO
-from ...symexec.shapes import Shape
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, holds_in_all
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, forall, implies, lt
+from ...trusted.symexec.algorithm import CONTROL, ME, SENDER, STATE, TO
+from ...trusted.symexec.shapes import Shape
 from .axioms import CLOCK, COPY_PAST, COUNT_TO, LATEST, STATE_PAST, SymbolicPast, maximum
 from .candidates import Conjunct
 from .templates import PASTS, Slot, find_slots

@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as smt
-from ...smt.evaluation import holds_in_all
-from ...smt.terms import Symbol, Term
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.loop_variables import has_message
-from ...symexec.protocol import Handler, SymbolicProtocol
-from ...symexec.shapes import walk_shapes
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import holds_in_all
+from ...trusted.smt.terms import Symbol, Term
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...trusted.symexec.loop_variables import has_message
+from ...trusted.symexec.protocol import Handler, SymbolicProtocol
+from ...trusted.symexec.shapes import walk_shapes
 from . import axioms
 from .candidates import Conjunct
 from .conditions import Condition, Theory

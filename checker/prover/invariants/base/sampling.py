@@ -22,15 +22,26 @@ from precede.checker.core.semantics.local_steps import Transit
 from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
-from ...smt.evaluation import Interpretation, Tables
-from ...smt.terms import INT, Term
-from ...smt.vectorised import InterpretationBatch
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
-from ...symexec.concrete import ValueReader, tabulate, to_immutable
-from ...symexec.protocol import SymbolicProtocol
-from ...symexec.rewrite_advice import violated_obligation
-from ...symexec.shapes import has_groups
-from ...symexec.values import Unsupported
+from ...trusted.smt.evaluation import Interpretation, Tables
+from ...trusted.smt.terms import INT, Term
+from ...trusted.smt.vectorised import InterpretationBatch
+from ...trusted.symexec.algorithm import (
+    CONTROL,
+    DEPENDS_ON,
+    DEST,
+    ME,
+    NUMBER,
+    SENDER,
+    STATE,
+    TO,
+    Action,
+    SymbolicAlgorithm,
+)
+from ...trusted.symexec.concrete import ValueReader, tabulate, to_immutable
+from ...trusted.symexec.protocol import SymbolicProtocol
+from ...trusted.symexec.rewrite_advice import violated_obligation
+from ...trusted.symexec.shapes import has_groups
+from ...trusted.symexec.values import Unsupported
 from . import axioms
 from .axioms import CLOCK, COUNT_TO, LATEST, past_symbols
 

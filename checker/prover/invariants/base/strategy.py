@@ -10,9 +10,9 @@ from typing import Any, Generic, TypeVar
 
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
-from ...smt.evaluation import Interpretation
-from ...symexec.algorithm import CONTROL, STATE, SymbolicAlgorithm
-from ...symexec.protocol import SymbolicProtocol
+from ...trusted.smt.evaluation import Interpretation
+from ...trusted.symexec.algorithm import CONTROL, STATE, SymbolicAlgorithm
+from ...trusted.symexec.protocol import SymbolicProtocol
 from . import user_properties
 from .candidates import CandidateGenerator, Conjunct
 from .conditions import SYSTEM

@@ -15,11 +15,11 @@ from dataclasses import dataclass
 from itertools import combinations, permutations, product
 from typing import NamedTuple
 
-from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, MEMBER, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, field_names, non_key_shape
-from ...symexec.values import Maybe, Words
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import BOOL, INT, MEMBER, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...trusted.symexec.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, field_names, non_key_shape
+from ...trusted.symexec.values import Maybe, Words
 from .axioms import CLOCK, COPY_PAST, COUNT_IN, COUNT_TO, LATEST_IN, STATE_PAST, maximum, within
 
 ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}

@@ -20,13 +20,13 @@ from itertools import dropwhile
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as smt
-from ...smt.solver import is_valid
-from ...smt.terms import BOOL, Symbol, Term, and_, eq, exists, forall, implies, not_, or_
-from ...symexec import values as sym
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol, Transmission
-from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from ...trusted.smt import terms as smt
+from ...trusted.smt.solver import is_valid
+from ...trusted.smt.terms import BOOL, Symbol, Term, and_, eq, exists, forall, implies, not_, or_
+from ...trusted.symexec import values as sym
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...trusted.symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol, Transmission
+from ...trusted.symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
 from ..base import axioms as base
 from ..base.axioms import d, k, t
 from ..base.candidates import Conjunct

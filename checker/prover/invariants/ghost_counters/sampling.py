@@ -18,12 +18,12 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import StepTaken, Transit
 from precede.models import Packet, Step
-from ...smt.evaluation import Interpretation, Tables
-from ...smt.terms import Symbol
-from ...symexec.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
-from ...symexec.concrete import tabulate, to_immutable
-from ...symexec.protocol import SIGNAL, Handler
-from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from ...trusted.smt.evaluation import Interpretation, Tables
+from ...trusted.smt.terms import Symbol
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
+from ...trusted.symexec.concrete import tabulate, to_immutable
+from ...trusted.symexec.protocol import SIGNAL, Handler
+from ...trusted.symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
 from ..base.axioms import CLOCK, COUNT_TO, LATEST
 from ..base.conditions import SYSTEM
 from ..base.sampling import Samples, build_interpretation, count_by_sender, sized_bounds

@@ -14,12 +14,12 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import SendEvent
 from precede.proofs.framework.solver import defer_signals
-from ...smt.solver import is_valid
-from ...symexec.algorithm import overrides
-from ...symexec.prompt_protocol import translate_prompt
-from ...symexec.protocol import SIGNAL, SymbolicProtocol
-from ...symexec.shapes import has_groups
-from ...symexec.values import Unsupported
+from ...trusted.smt.solver import is_valid
+from ...trusted.symexec.algorithm import overrides
+from ...trusted.symexec.prompt_protocol import translate_prompt
+from ...trusted.symexec.protocol import SIGNAL, SymbolicProtocol
+from ...trusted.symexec.shapes import has_groups
+from ...trusted.symexec.values import Unsupported
 from ..base.candidates import Conjunct
 from ..base.houdini import InvariantSearch
 from ..base.sampling import Samples, sized_bounds

@@ -14,11 +14,27 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations, product, repeat
 
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, holds_in_all
-from ...smt.terms import INT, ONE, PROCESS, RANK, ZERO, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.protocol import SIGNAL, SymbolicProtocol, format_shape
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, holds_in_all
+from ...trusted.smt.terms import (
+    INT,
+    ONE,
+    PROCESS,
+    RANK,
+    ZERO,
+    Term,
+    and_,
+    eq,
+    exists,
+    forall,
+    implies,
+    ite,
+    le,
+    not_,
+    or_,
+)
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...trusted.symexec.protocol import SIGNAL, SymbolicProtocol, format_shape
 from ..base import templates
 from ..base.axioms import COUNT_TO, COUNTERS, LATEST, k, q, t, u, within
 from ..base.candidates import Conjunct

@@ -22,11 +22,11 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from itertools import combinations, product
 from typing import NamedTuple
 
-from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt
-from ...symexec.algorithm import CONTROL, STATE
-from ...symexec.protocol import SymbolicProtocol, format_shape
-from ...symexec.shapes import Entries, Fields, Shape, order_symbol
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt
+from ...trusted.symexec.algorithm import CONTROL, STATE
+from ...trusted.symexec.protocol import SymbolicProtocol, format_shape
+from ...trusted.symexec.shapes import Entries, Fields, Shape, order_symbol
 from ..base.axioms import COUNT_TO, d, k, q, t, u, within
 from ..base.templates import Slot, choose_letters, find_slots
 from . import axioms

@@ -24,12 +24,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
-from ...symexec import values as sym
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
-from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
-from ...symexec.shapes import Entries
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
+from ...trusted.symexec import values as sym
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+from ...trusted.symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from ...trusted.symexec.shapes import Entries
 from ..base.axioms import CLOCK, COPY_PAST, STATE_PAST, d, k, maximum, past_symbols, q, t, u, within
 
 COPY_SORTS = (PROCESS, INT, PROCESS)

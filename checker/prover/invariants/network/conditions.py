@@ -18,14 +18,14 @@ from functools import cache, partial
 from graphlib import CycleError, TopologicalSorter
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as smt
-from ...smt.solver import is_valid
-from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
-from ...symexec import values as sym
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.buffer_loops import OTHER_ENTRIES_STAY
-from ...symexec.operators import ONLY_ONE
-from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from ...trusted.smt import terms as smt
+from ...trusted.smt.solver import is_valid
+from ...trusted.smt.terms import Term, and_, exists, forall, implies, not_, or_
+from ...trusted.symexec import values as sym
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...trusted.symexec.buffer_loops import OTHER_ENTRIES_STAY
+from ...trusted.symexec.operators import ONLY_ONE
+from ...trusted.symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
 from ..base import axioms as base
 from ..base.axioms import CLOCK, d, k, past_symbols, t
 from ..base.candidates import Conjunct

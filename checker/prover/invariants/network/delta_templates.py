@@ -18,15 +18,15 @@ from itertools import permutations, product
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.proofs.framework.solver import defer_signals
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, holds_in_all
-from ...smt.terms import BOOL, INT, PROCESS, Term
-from ...symexec import values as sym
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, STATE, TO, SymbolicAlgorithm
-from ...symexec.delta_encoding import DecodingModel, add_decoded_values
-from ...symexec.protocol import SymbolicProtocol, translate_protocol
-from ...symexec.shapes import arbitrary_value, has_groups
-from ...symexec.values import Unsupported
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, holds_in_all
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Term
+from ...trusted.symexec import values as sym
+from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, STATE, TO, SymbolicAlgorithm
+from ...trusted.symexec.delta_encoding import DecodingModel, add_decoded_values
+from ...trusted.symexec.protocol import SymbolicProtocol, translate_protocol
+from ...trusted.symexec.shapes import arbitrary_value, has_groups
+from ...trusted.symexec.values import Unsupported
 from ..base.axioms import STATE_PAST
 from ..base.candidates import Conjunct
 from ..base.sampling import Samples

@@ -19,10 +19,10 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.proofs.framework.solver import Undecided
-from ...smt import terms as smt
-from ...smt.small_scope import SmallScope
-from ...smt.vectorised import InterpretationBatch
-from ...symexec.algorithm import ME, SENDER
+from ...trusted.smt import terms as smt
+from ...trusted.smt.small_scope import SmallScope
+from ...trusted.smt.vectorised import InterpretationBatch
+from ...trusted.symexec.algorithm import ME, SENDER
 from ..base.axioms import d, k, t
 from ..base.candidates import CandidateGenerator, Conjunct
 from ..base.conditions import SYSTEM, Condition

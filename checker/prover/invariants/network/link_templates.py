@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, holds_in_all
-from ...smt.terms import Symbol, Term, and_, eq, exists, forall, implies, not_, or_
-from ...symexec.algorithm import CONTROL, NUMBER, SENDER, STATE, TO
-from ...symexec.protocol import SymbolicProtocol
-from ...symexec.shapes import has_order, order_symbol
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, holds_in_all
+from ...trusted.smt.terms import Symbol, Term, and_, eq, exists, forall, implies, not_, or_
+from ...trusted.symexec.algorithm import CONTROL, NUMBER, SENDER, STATE, TO
+from ...trusted.symexec.protocol import SymbolicProtocol
+from ...trusted.symexec.shapes import has_order, order_symbol
 from ..base.axioms import CLOCK, COPY_PAST, d, k, q, t, u, within
 from ..base.candidates import Conjunct
 from ..base.templates import Slot, find_slots

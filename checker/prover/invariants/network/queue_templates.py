@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple
 
-from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt, not_, or_
-from ...symexec.algorithm import CONTROL, DEST, STATE
-from ...symexec.shapes import Entries, Fields, field_names
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt, not_, or_
+from ...trusted.symexec.algorithm import CONTROL, DEST, STATE
+from ...trusted.symexec.shapes import Entries, Fields, field_names
 from ..base.axioms import CLOCK, d, k, q, t, u
 from ..base.templates import Slot, find_slots
 from .atoms import (

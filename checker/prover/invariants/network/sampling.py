@@ -35,15 +35,15 @@ from precede.checker.core.semantics.local_steps import Transit
 from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, Step
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, Tables
-from ...smt.terms import DEST, INT, PROCESS
-from ...smt.vectorised import InterpretationBatch
-from ...symexec.algorithm import CONTROL, STATE
-from ...symexec.concrete import entry_key, has_shape, integers_in, tabulate, to_immutable
-from ...symexec.heap_queues import NO_TIES
-from ...symexec.operators import ONLY_ONE
-from ...symexec.protocol import (
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, Tables
+from ...trusted.smt.terms import DEST, INT, PROCESS
+from ...trusted.smt.vectorised import InterpretationBatch
+from ...trusted.symexec.algorithm import CONTROL, STATE
+from ...trusted.symexec.concrete import entry_key, has_shape, integers_in, tabulate, to_immutable
+from ...trusted.symexec.heap_queues import NO_TIES
+from ...trusted.symexec.operators import ONLY_ONE
+from ...trusted.symexec.protocol import (
     FROM,
     KEY_IS_NUMBER,
     ONE_DELIVERY,
@@ -53,9 +53,9 @@ from ...symexec.protocol import (
     SymbolicProtocol,
     Traffic,
 )
-from ...symexec.shapes import Entries
-from ...symexec.statements import ONE_ITERATION
-from ...symexec.values import NO_REWRITE, Unsupported
+from ...trusted.symexec.shapes import Entries
+from ...trusted.symexec.statements import ONE_ITERATION
+from ...trusted.symexec.values import NO_REWRITE, Unsupported
 from ..base import sampling as base
 from ..base.axioms import CLOCK, COUNT_TO
 from ..base.sampling import Samples, build_interpretation, count_by_sender, mismatch_error, sized_bounds

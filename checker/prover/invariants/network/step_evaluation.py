@@ -12,13 +12,13 @@ from itertools import combinations
 from typing import Any, NamedTuple
 
 from precede.models import Message, Packet, Signal
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, compile_enumerator, compile_term
-from ...smt.terms import DEST, PROCESS, Term
-from ...symexec.algorithm import CONTROL, ME, STATE
-from ...symexec.concrete import ValueReader
-from ...symexec.protocol import SIGNAL, Handler, SymbolicProtocol
-from ...symexec.shapes import Cell
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, compile_enumerator, compile_term
+from ...trusted.smt.terms import DEST, PROCESS, Term
+from ...trusted.symexec.algorithm import CONTROL, ME, STATE
+from ...trusted.symexec.concrete import ValueReader
+from ...trusted.symexec.protocol import SIGNAL, Handler, SymbolicProtocol
+from ...trusted.symexec.shapes import Cell
 from ..base.sampling import Samples
 from .axioms import OLDER, transmits_in_order
 

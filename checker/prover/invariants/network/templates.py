@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from ...smt import terms as smt
-from ...smt.terms import INT, PROCESS, Term, and_, eq, exists, le, lt, not_
-from ...symexec.algorithm import DEST
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import INT, PROCESS, Term, and_, eq, exists, le, lt, not_
+from ...trusted.symexec.algorithm import DEST
 from ..base.axioms import CLOCK, d, k, q, t, u
 from .atoms import (
     DELIVERED,

@@ -16,9 +16,25 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, lt, or_, plus
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import (
+    BOOL,
+    INT,
+    PROCESS,
+    ZERO,
+    Symbol,
+    Term,
+    and_,
+    eq,
+    forall,
+    implies,
+    ite,
+    le,
+    lt,
+    or_,
+    plus,
+)
+from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
 from ..base import axioms as base
 from ..base.axioms import CLOCK, COUNT_TO, LATEST, d, k, maximum, q, t, u, within
 

@@ -16,9 +16,9 @@ from functools import cache
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as smt
-from ...smt.terms import Term
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import Term
+from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
 from ..base.axioms import BROADCAST_DEFINITIONS, CLOCK, LATEST
 from ..base.candidates import Conjunct
 from ..base.conditions import WAITS_NO_LONGER, Condition, Theory, at_step, instantiation_hints

@@ -15,10 +15,10 @@ from precede.checker.core.causal_past import Past
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.models import Packet
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, holds_in_all
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, SymbolicAlgorithm
 from ...tla_codegen.expressions import DefinitionWriter, state_variables
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, holds_in_all
+from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, SymbolicAlgorithm
 from ..base.candidates import CandidateGenerator, Conjunct
 from ..base.conditions import Condition
 from ..base.houdini import RESOURCE_LIMITS, InvariantSearch

@@ -25,12 +25,12 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.models import Message, Packet, Step
-from ...smt import terms as smt
-from ...smt.evaluation import Interpretation, Tables
-from ...smt.terms import Term
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, Action, SymbolicAlgorithm
-from ...symexec.concrete import tabulate
-from ...symexec.values import Unsupported
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, Tables
+from ...trusted.smt.terms import Term
+from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, Action, SymbolicAlgorithm
+from ...trusted.symexec.concrete import tabulate
+from ...trusted.symexec.values import Unsupported
 from ..base import sampling as base
 from ..base.sampling import RandomWalk, Samples, build_interpretation, count_by_sender, mismatch_error, take_walks
 from . import axioms as weak

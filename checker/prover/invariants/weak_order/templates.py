@@ -14,9 +14,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import permutations, product
 
-from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, PROCESS, Term, and_, eq, le, lt
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, SENDER, STATE, SymbolicAlgorithm
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, and_, eq, le, lt
+from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, SENDER, STATE, SymbolicAlgorithm
 from ..base.axioms import COUNT_TO, LATEST, within
 from ..base.candidates import Conjunct
 from ..base.templates import Slot, Template
