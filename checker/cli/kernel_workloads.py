@@ -120,7 +120,7 @@ def exercise_reduction() -> None:
 
     from precede.checker.core.problem_options import build_problem
     from precede.checker.search.explicit.explore import explore
-    from precede.checker.search.explicit.input_sequences import list_exits
+    from precede.checker.search.explicit.reduction.input_sequences import list_exits
 
     with_losses = build_problem("hybrid-buffering", sends=2, losses=1)
     with_crashes = build_problem("majority-echo", sends=1, crashes=1, partial_sends=True)
@@ -148,10 +148,10 @@ def exercise_symmetry_sampling() -> None:
     from precede.checker.core.limits import LimitMonitor, Limits
     from precede.checker.core.loading import load_model
     from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.search.explicit.abstraction_levels import FULL
+    from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
     from precede.checker.search.explicit.decoding import Decoder
-    from precede.checker.search.explicit.property_monitors import PropertyMonitor
     from precede.checker.search.explicit.state_space import StateSpace
+    from precede.checker.search.explicit.steps.abstraction_levels import FULL
     from precede.checker.search.histories.closure import Closure
 
     bounds = Bounds(processes=2, sends=1)
@@ -168,8 +168,8 @@ def exercise_spark_tasks() -> None:
     from precede.checker.core.limits import LimitMonitor, Limits
     from precede.checker.core.loading import load_model
     from precede.checker.core.model_calls import ModelCalls
+    from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
     from precede.checker.search.explicit.decoding import Decoder
-    from precede.checker.search.explicit.property_monitors import PropertyMonitor
     from precede.checker.search.explicit.state_space import StateSpace
     from precede.checker.spark.explore.folder import ExplorationFolder
     from precede.checker.spark.explore.search import SparkSearch
@@ -203,6 +203,6 @@ def exercise_page_touching() -> None:
     """Call the kernel that only large searches with three or more workers need."""
     import numpy as np
 
-    from precede.checker.search.explicit.tables import touch_pages
+    from precede.checker.search.explicit.storage.tables import touch_pages
 
     touch_pages(np.zeros(1, np.uint8))

@@ -49,7 +49,7 @@ def measure_serial_share(arguments: Sequence[str], rounds: int = ROUNDS) -> list
 def _run_with_stored_replies(folder: Path) -> None:
     """Run the command line. A reply is read from `folder` if it is there, and else requested and stored."""
     from precede.checker import cli
-    from precede.checker.search.explicit.parallel_calls import ParallelCaller
+    from precede.checker.search.explicit.calls.parallel_calls import ParallelCaller
     from precede.checker.support.process_pool import _Worker
 
     ask_worker = _Worker.exchange

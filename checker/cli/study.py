@@ -29,7 +29,7 @@ from .programs import program_options
 from .result_output import report
 
 if TYPE_CHECKING:
-    from precede.checker.simulation.studies import StudySettings
+    from precede.checker.simulation.study.studies import StudySettings
 
 STUDIES = {
     "jang": "Repeat the study of Jang et al., Section 6.2: RST, PRS and Jang, Figures 2 and 3, and its claims.",
@@ -62,7 +62,7 @@ def _build_study_command(name: str) -> click.Command:
         out: str, full: bool, scale: float | None, seeds: int | None, master: str | None, memory: int,
         base_only: bool = False,
     ) -> int:  # fmt: skip
-        from precede.checker.simulation.studies import DEFAULT_SCALE, StudySettings
+        from precede.checker.simulation.study.studies import DEFAULT_SCALE, StudySettings
 
         if full and scale is not None:
             raise UsageError("--full and --scale exclude each other: full is scale 1")
@@ -87,9 +87,9 @@ for _name in STUDIES:
 
 def _run_study(out: StoragePath, settings: StudySettings, master: str | None, memory: int) -> int:
     """Run the missing points of a study, then print its results and draw its figures."""
-    from precede.checker.simulation.job import run_points
-    from precede.checker.simulation.report import StudyReport
-    from precede.checker.simulation.study_folder import open_study
+    from precede.checker.simulation.study.job import run_points
+    from precede.checker.simulation.study.report import StudyReport
+    from precede.checker.simulation.study.study_folder import open_study
     from precede.checker.spark.session import check_options
 
     check_options(master, memory)
@@ -122,7 +122,7 @@ def claims(directory: str, json_target: str | None) -> int:
 
     Exit code 3: points are missing.
     """
-    from precede.checker.simulation.report import StudyReport
+    from precede.checker.simulation.study.report import StudyReport
 
     probe_targets(json_target)
     return report(StudyReport(parse_storage_path(directory, "DIR")), None, json_target)
@@ -132,7 +132,7 @@ def claims(directory: str, json_target: str | None) -> int:
 @click.argument("directories", metavar="DIR...", nargs=-1, required=True)
 def plots(directories: tuple[str, ...]) -> int:
     """Draw all figures of the study in each DIR again; for the study of Jang et al., also for every variation."""
-    from precede.checker.simulation.report import StudyReport
+    from precede.checker.simulation.study.report import StudyReport
 
     code = 0
     for out in [parse_storage_path(directory, "DIR") for directory in directories]:
@@ -149,7 +149,7 @@ def plots(directories: tuple[str, ...]) -> int:
 def columns() -> None:
     """List the columns of the Parquet table of points, DIR/points."""
     from precede.checker.render.report import format_table, make_console
-    from precede.checker.simulation.tables import COLUMNS
+    from precede.checker.simulation.study.tables import COLUMNS
 
     for line in format_table([[name, str(kind), text] for name, (kind, text) in COLUMNS.items()]):
         make_console().print(line)
@@ -164,8 +164,8 @@ def columns() -> None:
 def throughput(processes: str, deliveries: int, algorithms: str | None, json_target: str | None) -> None:
     """Measure the compiled algorithms: deliveries in a second of CPU time, by algorithm, load and size."""
     from precede.checker.render.report import format_table, make_console
-    from precede.checker.simulation.kernels import KERNELS
-    from precede.checker.simulation.throughput import measure_throughput, table_rows
+    from precede.checker.simulation.compiled.kernels import KERNELS
+    from precede.checker.simulation.compiled.throughput import measure_throughput, table_rows
     from precede.checker.support.formats import THROUGHPUT
 
     probe_targets(json_target)

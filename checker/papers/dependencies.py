@@ -80,7 +80,7 @@ def _find_by_kind(task: Task) -> Dependencies:
             found = _for_any_model("tlc.manifest_runs", tools=[_describe_tlc()])
             return found._replace(files=found.files | _collect_files(("precede.tla",)))
         case engine_tasks.StudyTask():
-            modules = ("simulation.claims", "simulation.job", "simulation.study_folder")
+            modules = ("simulation.study.claims", "simulation.study.job", "simulation.study.study_folder")
             return _for_any_model(*modules, tools=[_describe_library(name) for name in ("pyspark", "scipy")])
     raise TypeError(f"the dependencies of a {type(task).__name__} are not declared")
 

@@ -32,9 +32,9 @@ from precede.checker.core.result import Counterexample, Result
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.render.report import describe_bounds
 from precede.checker.search.dispatch import model_check
-from precede.checker.search.explicit.breadth_first import BreadthFirstSearch
+from precede.checker.search.explicit.checks.property_monitors import MAX_PYTHON_PROPERTIES, PropertyMonitor
 from precede.checker.search.explicit.decoding import Decoder
-from precede.checker.search.explicit.property_monitors import MAX_PYTHON_PROPERTIES, PropertyMonitor
+from precede.checker.search.explicit.searches.breadth_first import BreadthFirstSearch
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.progress import Progress
@@ -591,10 +591,10 @@ class StudyTask:
 
     def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Simulate in a temporary folder, and evaluate the claims."""
-        from precede.checker.simulation.claims import evaluate_claims
-        from precede.checker.simulation.job import run_points
-        from precede.checker.simulation.studies import StudySettings
-        from precede.checker.simulation.study_folder import load_rows, open_study
+        from precede.checker.simulation.study.claims import evaluate_claims
+        from precede.checker.simulation.study.job import run_points
+        from precede.checker.simulation.study.studies import StudySettings
+        from precede.checker.simulation.study.study_folder import load_rows, open_study
 
         started = time.perf_counter()
         with tempfile.TemporaryDirectory() as folder, fast_java_startup():

@@ -31,10 +31,10 @@ from precede.checker.support.clock import search_time
 from precede.checker.support.errors import CallDoesNotReturn, ImpureModel, ModelError, PropertyError, UsageError
 from precede.checker.support.stop_reason import StopReason, is_interrupt
 from precede.checker.support.verdicts import Verdict
-from .explicit.abstraction_levels import FULL
 from .explicit.explore import explore
-from .explicit.process_symmetry import require_symmetric_problem
 from .explicit.state_space import ForwardingNeeded, retry_with_forwarding
+from .explicit.steps.abstraction_levels import FULL
+from .explicit.symmetry.process_symmetry import require_symmetric_problem
 from .histories.applicability import explain_hand_over, explain_unsupported, needs_transmissions
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories

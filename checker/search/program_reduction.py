@@ -46,8 +46,8 @@ from precede.checker.support.errors import ModelError
 from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
-from .explicit.input_sequences import EndlessInputs, find_input_sequences
-from .explicit.reduced_search import NOTHING_REDUCED
+from .explicit.reduction.input_sequences import EndlessInputs, find_input_sequences
+from .explicit.reduction.reduced_search import NOTHING_REDUCED
 from .explicit.state_space import StateSpace
 from .reduction import REDUCED_SEARCH, may_reduce
 from .series import UNREPEATABLE_STOPS, OnProgress

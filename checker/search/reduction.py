@@ -20,7 +20,7 @@ from precede.checker.core.properties import LIVENESS, property_name
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.support.stop_reason import StopReason
 from precede.checker.support.verdicts import Verdict
-from .explicit.reduced_search import NOTHING_REDUCED, allows_reduction
+from .explicit.reduction.reduced_search import NOTHING_REDUCED, allows_reduction
 
 RunStates = Callable[[Problem, int | None], Result]
 """Runs the state engine on a problem, on about so many global states at most."""

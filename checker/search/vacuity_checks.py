@@ -23,14 +23,14 @@ from precede.checker.core.scenario import Scenario
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY, is_interrupt
 from precede.checker.support.verdicts import Verdict
-from .explicit.breadth_first import BreadthFirstSearch
-from .explicit.depth_first import DepthFirstSearch
+from .explicit.checks.property_monitors import assign_bits
 from .explicit.explore import build_counterexample, build_lasso_result
-from .explicit.fair_cycles import find_livelock
-from .explicit.property_monitors import assign_bits
-from .explicit.search import ViolationSite
+from .explicit.searches.breadth_first import BreadthFirstSearch
+from .explicit.searches.depth_first import DepthFirstSearch
+from .explicit.searches.fair_cycles import find_livelock
+from .explicit.searches.search import ViolationSite
 from .explicit.state_space import StateSpace, retry_with_forwarding
-from .explicit.tables import Array
+from .explicit.storage.tables import Array
 
 MAX_STATES = 1_000_000
 """The search for blocked senders may visit this many global states, or as many as the check itself stored."""

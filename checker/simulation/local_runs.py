@@ -158,7 +158,7 @@ def simulate_once(loaded: LoadedModel, load: Workload, engine: str) -> dict[str,
 
 def _simulate_compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth: str) -> Any:
     """Run the model's kernel. Raises UsageError unless a kernel implements the model's readings and settings."""
-    from .kernels import KERNELS, simulate
+    from .compiled.kernels import KERNELS, simulate
 
     changed = {id for id, (field, _) in type(loaded.model).readings().items() if loaded.readings[id] != field.default}
     kernel = KERNELS.get(loaded.name)

@@ -31,7 +31,7 @@ from precede.models.prs import PRS
 from precede.models.rst import RST
 from precede.models.sa import SA
 from precede.models.ses import SES
-from .event_loop import SIZE_COMPONENTS
+from .compiled.event_loop import SIZE_COMPONENTS
 from .outcome import Outcome
 from .random_streams import draw_extra_delay, hash_triple
 from .workload import Schedule

@@ -218,7 +218,9 @@ SLOW_MODES = [
     Mode(f"study simulate bss {SHORT}", {"--runs": "2"}),
     Mode(f"study compare rst {SHORT} --seeds 2", volatile=r"(?s)<svg.*"),
     Mode(
-        "study throughput", stops_at=("precede.checker.simulation.throughput:measure_throughput",), unseen=NOT_REACHED
+        "study throughput",
+        stops_at=("precede.checker.simulation.compiled.throughput:measure_throughput",),
+        unseen=NOT_REACHED,
     ),
     Mode("study claims study"),
     *(

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.simulation.kernels import simulate
+from precede.checker.simulation.compiled.kernels import simulate
 from precede.checker.simulation.simulation import Simulation
 from precede.checker.simulation.workload import Workload, generate_schedule
 from precede.models import Message, Packet

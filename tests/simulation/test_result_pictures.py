@@ -15,7 +15,7 @@ import pytest
 ROOT = Path(__file__).parents[2]
 RESULTS = ROOT / "checker" / "simulation" / "results"
 SVG = "{http://www.w3.org/2000/svg}"
-REDRAW = "run python -m precede.checker.simulation.result_pictures"
+REDRAW = "run python -m precede.checker.simulation.study.result_pictures"
 
 
 def read_axis(groups, axis):
@@ -32,7 +32,7 @@ def read_axis(groups, axis):
 def folder(request, tmp_path_factory):
     if request.param == "committed":
         return RESULTS
-    from precede.checker.simulation.result_pictures import draw_pictures
+    from precede.checker.simulation.study.result_pictures import draw_pictures
 
     return draw_pictures(tmp_path_factory.mktemp("pictures"))[0].parent
 

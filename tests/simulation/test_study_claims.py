@@ -14,18 +14,18 @@ from xml.etree import ElementTree
 
 import pytest
 
-from precede.checker.simulation import study_plots
-from precede.checker.simulation.claims import CLAIMS, HOLDS, OPEN, UNDECIDED, UNKNOWN, VIOLATED, evaluate_claims
-from precede.checker.simulation.result_tables import build_tables, claim_groups
-from precede.checker.simulation.statistics import (
+from precede.checker.simulation.study import study_plots
+from precede.checker.simulation.study.claims import CLAIMS, HOLDS, OPEN, UNDECIDED, UNKNOWN, VIOLATED, evaluate_claims
+from precede.checker.simulation.study.result_tables import build_tables, claim_groups
+from precede.checker.simulation.study.statistics import (
     ResultRows,
     estimate_mean,
     estimate_paired,
     find_crossing,
     fit_exponent,
 )
-from precede.checker.simulation.studies import LOADS, PRS_VARIANTS, SIZES, sa_thresholds
-from precede.checker.simulation.study_plots import draw_figures
+from precede.checker.simulation.study.studies import LOADS, PRS_VARIANTS, SIZES, sa_thresholds
+from precede.checker.simulation.study.study_plots import draw_figures
 
 NAMES = [claim.id for claim in CLAIMS]
 RESULTS = Path(study_plots.__file__).parent / "results"

@@ -13,11 +13,11 @@ import pytest
 
 from precede import simulate
 from precede.checker.cli import run
-from precede.checker.simulation import job
-from precede.checker.simulation.points import Point, run_point
-from precede.checker.simulation.studies import StudySettings
-from precede.checker.simulation.study_folder import open_study
-from precede.checker.simulation.tables import COLUMNS, points_folder, write_point
+from precede.checker.simulation.study import job
+from precede.checker.simulation.study.points import Point, run_point
+from precede.checker.simulation.study.studies import StudySettings
+from precede.checker.simulation.study.study_folder import open_study
+from precede.checker.simulation.study.tables import COLUMNS, points_folder, write_point
 from precede.checker.support.formats import SIMULATION, STUDY_CLAIMS, THROUGHPUT
 
 

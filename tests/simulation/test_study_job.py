@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from precede.checker.simulation import job
-from precede.checker.simulation.job import run_points
-from precede.checker.simulation.points import Point, point_from_dict, run_point, with_seeds
-from precede.checker.simulation.studies import STUDIES, StudySettings
-from precede.checker.simulation.tables import RESULTS, finished_keys, points_folder, read_points, write_point
+from precede.checker.simulation.study import job
+from precede.checker.simulation.study.job import run_points
+from precede.checker.simulation.study.points import Point, point_from_dict, run_point, with_seeds
+from precede.checker.simulation.study.studies import STUDIES, StudySettings
+from precede.checker.simulation.study.tables import RESULTS, finished_keys, points_folder, read_points, write_point
 from precede.checker.simulation.workload import Workload
 from precede.checker.spark.session import spark_session
 from precede.checker.support.errors import EnvironmentProblem

@@ -14,10 +14,10 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from precede.checker.simulation.kernels import KERNELS, simulate
+from precede.checker.simulation.compiled.kernels import KERNELS, simulate
 from precede.checker.simulation.outcome import Outcome
 from precede.checker.simulation.simulation import Simulation
-from precede.checker.simulation.studies import PRS_VARIANTS
+from precede.checker.simulation.study.studies import PRS_VARIANTS
 from precede.checker.simulation.workload import Schedule, Workload, generate_schedule
 from precede.models import Model
 from precede.models.catalog import CATALOG

@@ -15,16 +15,16 @@ from typing import Any
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.simulation import job, study_plots
-from precede.checker.simulation.claims import UNDECIDED, UNKNOWN, evaluate_claims
 from precede.checker.simulation.outcome import FALSE_WAIT_METRICS, PER_SEND_METRICS
-from precede.checker.simulation.plotting import style_of
-from precede.checker.simulation.points import Point, run_point
-from precede.checker.simulation.result_tables import build_tables
-from precede.checker.simulation.statistics import ResultRows
-from precede.checker.simulation.studies import StudySettings
-from precede.checker.simulation.study_folder import load_rows, load_settings, open_study
-from precede.checker.simulation.tables import points_folder, read_points, write_point
+from precede.checker.simulation.study import job, study_plots
+from precede.checker.simulation.study.claims import UNDECIDED, UNKNOWN, evaluate_claims
+from precede.checker.simulation.study.plotting import style_of
+from precede.checker.simulation.study.points import Point, run_point
+from precede.checker.simulation.study.result_tables import build_tables
+from precede.checker.simulation.study.statistics import ResultRows
+from precede.checker.simulation.study.studies import StudySettings
+from precede.checker.simulation.study.study_folder import load_rows, load_settings, open_study
+from precede.checker.simulation.study.tables import points_folder, read_points, write_point
 from tests.simulation.test_study_claims import paper_rows
 
 STORED = Path(__file__).parents[1] / "data" / "study"
@@ -159,7 +159,7 @@ def test_plots_state_the_missing_points_and_the_number_of_seeds(tmp_path: Path) 
 def test_a_line_looks_the_same_in_every_panel(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An algorithm keeps its colour even in a panel where an earlier algorithm has no points."""
     seen: list[dict[str, Any]] = []
-    monkeypatch.setattr("precede.checker.simulation.plotting.style_of", lambda name, names: seen.append(
+    monkeypatch.setattr("precede.checker.simulation.study.plotting.style_of", lambda name, names: seen.append(
         {name: style_of(name, names)["color"]}) or style_of(name, names))  # fmt: skip
     found = paper_rows().rows
     partial_rows = ResultRows([row for row in found if (row["algorithm"], row["load"]) != ("rst", "unicast")])

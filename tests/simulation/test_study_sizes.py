@@ -18,10 +18,10 @@ import pytest
 
 import precede
 from precede.checker.cli import run
-from precede.checker.simulation.claims import evaluate_claims
 from precede.checker.simulation.compare import figure, plan
 from precede.checker.simulation.compare.value_sizes import estimate_size
-from precede.checker.simulation.statistics import ResultRows
+from precede.checker.simulation.study.claims import evaluate_claims
+from precede.checker.simulation.study.statistics import ResultRows
 from precede.checker.simulation.workload import Workload
 
 HASH_GRAPH = f"{Path(__file__).parents[1] / 'cases' / 'check' / 'x_fullhash.py'}:M"

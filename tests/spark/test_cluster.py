@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from precede.checker.audit import log_generator
-from precede.checker.simulation.points import run_point
-from precede.checker.simulation.study_folder import load_rows
+from precede.checker.simulation.study.points import run_point
+from precede.checker.simulation.study.study_folder import load_rows
 from precede.checker.spark.explore.folder import ExplorationFolder
 from precede.checker.spark.storage import StoragePath, atomic_write, list_entries, parse_storage_path
 from tests.common.support.hdfs_servers import JARS, hdfs

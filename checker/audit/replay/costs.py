@@ -40,7 +40,7 @@ def compute_costs_compiled(
     n = len(execution.processes)
     if n > MAX_KERNEL_PROCESSES:
         return None
-    from precede.checker.simulation.kernels import most_in_transit
+    from precede.checker.simulation.compiled.kernels import most_in_transit
 
     schedule, is_delivered = _build_schedule(execution, paired, order)
     if len(schedule.dest) * n * n > MAX_KERNEL_WORK or most_in_transit(schedule) * n * n > MAX_KERNEL_CELLS:
@@ -52,7 +52,7 @@ def compute_costs_compiled(
 
 def _kernel_cost(name: str, schedule: Any, is_delivered: Any) -> dict[str, Any] | None:
     """Return the costs of one compiled algorithm, or None if its simulation fails."""
-    from precede.checker.simulation.kernels import simulate
+    from precede.checker.simulation.compiled.kernels import simulate
 
     try:
         outcome = simulate(name, schedule)

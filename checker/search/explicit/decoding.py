@@ -24,12 +24,12 @@ from precede.checker.core.causal_past import LocalEvent, Past, Sent
 from precede.checker.core.result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics.local_steps import in_causal_order
 from precede.models import Message, Packet, Signal, State
-from .actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
-from .enabled_actions import RENDEZVOUS
-from .local_steps import SIMULTANEOUS
 from .state_space import StateSpace
-from .state_vectors import FAULT_BITS
-from .tables import Array, find_slot, pair_key
+from .states.actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
+from .states.enabled_actions import RENDEZVOUS
+from .states.state_vectors import FAULT_BITS
+from .steps.local_steps import SIMULTANEOUS
+from .storage.tables import Array, find_slot, pair_key
 
 GlobalState = tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]
 """Per process (model state, past), and the packets in transit with the past before their own sends."""

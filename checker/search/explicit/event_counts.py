@@ -16,14 +16,10 @@ from precede.checker.core.result import EventCounts, PropertyResult
 from precede.checker.core.vacuity import downgrade_vacuous
 from precede.checker.support.native.arrays import Bytes, Int32s
 from precede.checker.support.native.kernels import kernel
-from .causal_pasts import has_bit
-from .property_monitors import Properties, PropertyMonitor
+from .checks.property_monitors import Properties, PropertyMonitor
 from .state_space import StateSpace
-from .tables import (
-    Array,
-    Pasts,
-    Sends,
-)
+from .steps.causal_pasts import has_bit
+from .storage.tables import Array, Pasts, Sends
 
 
 def weigh_evidence(

@@ -17,12 +17,12 @@ from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.semantics.explanations import explain_stray_delivery
 from precede.checker.core.semantics.system import refuses
 from precede.models import Packet
-from . import local_checks
+from .checks import local_checks
+from .checks.local_checks import PACKET_MISSING, STATE_MISSING, STATE_REDUNDANT
+from .checks.property_monitors import MINIMALITY_PARTS
 from .decoding import Decoder, FullState
-from .local_checks import PACKET_MISSING, STATE_MISSING, STATE_REDUNDANT
-from .property_monitors import MINIMALITY_PARTS
-from .tables import Array
-from .value_tables import CRASHED
+from .storage.tables import Array
+from .storage.value_tables import CRASHED
 
 
 def explain_violation(

@@ -30,22 +30,22 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
 from precede.models import Packet, Signal
-from .breadth_first import BreadthFirstSearch
+from .checks.local_checks import DEADLOCK
+from .checks.property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .decoding import FullState, GlobalState
-from .depth_first import DepthFirstSearch
 from .event_counts import may_have_refused_send, weigh_evidence
 from .explanations import explain_undelivered, explain_violation
-from .fair_cycles import find_lasso, find_livelock
-from .hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
-from .local_checks import DEADLOCK
-from .process_symmetry import SymmetrySearch
-from .property_monitors import MINIMALITY_PARTS, Properties, assign_bits
-from .random_walks import RandomWalks
-from .reduced_cycles import is_acyclic
-from .reduced_search import ProbingSearch, ReducedSearch
-from .search import CycleFinder, Search, record_early_stop
+from .reduction.reduced_cycles import is_acyclic
+from .reduction.reduced_search import ProbingSearch, ReducedSearch
+from .searches.breadth_first import BreadthFirstSearch
+from .searches.depth_first import DepthFirstSearch
+from .searches.fair_cycles import find_lasso, find_livelock
+from .searches.hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
+from .searches.random_walks import RandomWalks
+from .searches.search import CycleFinder, Search, record_early_stop
 from .state_space import StateSpace, retry_with_forwarding
-from .tables import Array
+from .storage.tables import Array
+from .symmetry.process_symmetry import SymmetrySearch
 
 SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch, "random": RandomWalks}
 SEARCH_BY_STORAGE: dict[str, type[Search]] = {

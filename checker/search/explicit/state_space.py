@@ -30,15 +30,16 @@ from precede.checker.core.scenario import Scenario, required_arrivals
 from precede.checker.programs.model import as_program
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Joint, Message, Model, Packet, Signal, State, Step
-from . import call_batches, local_steps
-from .actions import number_places
-from .call_batches import INCARNATION_FACTOR, list_new_receives, list_new_sends, prepare_receives, store_receive_steps
-from .call_results import ResultStore
-from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED
-from .interning import intern_joint
-from .local_checks import FAILED
-from .local_steps import INTERNAL, build_fault_steps, build_steps, intern_start
-from .parallel_calls import (
+from .calls import call_batches
+from .calls.call_batches import (
+    INCARNATION_FACTOR,
+    list_new_receives,
+    list_new_sends,
+    prepare_receives,
+    store_receive_steps,
+)
+from .calls.call_results import ResultStore
+from .calls.parallel_calls import (
     FACTS,
     INTERNAL_CALL,
     RECEIVE,
@@ -49,10 +50,16 @@ from .parallel_calls import (
     ParallelCaller,
     do_nothing,
 )
-from .settings import ScenarioMasks, StepRules, SystemConfig
-from .speculative_calls import SpeculativeCalls, without_queries
-from .step_tables import MissingSteps, ModelTables, ProtocolTables, StepBatch
-from .tables import CRASHED_ID, NONE, Array, Storage, append, reserve, reserve_hashed, reserve_map
+from .calls.speculative_calls import SpeculativeCalls, without_queries
+from .checks.local_checks import FAILED
+from .states.actions import number_places
+from .states.enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED
+from .steps import local_steps
+from .steps.local_steps import INTERNAL, build_fault_steps, build_steps, intern_start
+from .storage.interning import intern_joint
+from .storage.settings import ScenarioMasks, StepRules, SystemConfig
+from .storage.step_tables import MissingSteps, ModelTables, ProtocolTables, StepBatch
+from .storage.tables import CRASHED_ID, NONE, Array, Storage, append, reserve, reserve_hashed, reserve_map
 
 Parameters = ParamSpec("Parameters")
 Found = TypeVar("Found")

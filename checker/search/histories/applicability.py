@@ -16,9 +16,9 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.scenario import Scenario
 from precede.models import Model, Packet, Signal, State, Step
-from ..explicit.abstraction_levels import FULL, LIGHT
-from ..explicit.causal_pasts import MULTI_DEPENDENCY
 from ..explicit.state_space import StateSpace
+from ..explicit.steps.abstraction_levels import FULL, LIGHT
+from ..explicit.steps.causal_pasts import MULTI_DEPENDENCY
 from .symmetry import MAX_PROCESSES
 
 MIN_SENDS_TO_MERGE = 4

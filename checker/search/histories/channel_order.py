@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import numpy as np
 
-from ..explicit.tables import Array
+from ..explicit.storage.tables import Array
 
 BLOCKED = -1
 """In place of a count of packets ahead: one of them must be received first."""

@@ -28,12 +28,12 @@ import numpy as np
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.support.thread_pool import ThreadPool
-from ..explicit.abstraction_levels import FULL
-from ..explicit.enabled_actions import FIFO, UNORDERED
-from ..explicit.parallel_calls import CallBatch
-from ..explicit.property_monitors import PropertyMonitor
+from ..explicit.calls.parallel_calls import CallBatch
+from ..explicit.checks.property_monitors import PropertyMonitor
 from ..explicit.state_space import KernelRunner, StateSpace
-from ..explicit.tables import Array, reserve, reserve_hashed, reserve_large
+from ..explicit.states.enabled_actions import FIFO, UNORDERED
+from ..explicit.steps.abstraction_levels import FULL
+from ..explicit.storage.tables import Array, reserve, reserve_hashed, reserve_large
 from . import symmetry, violations
 from .channel_order import offer_in_order
 from .index import index_events, index_locals, index_packets, list_senders

@@ -31,12 +31,12 @@ from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.result import Counterexample, LabelCount
 from precede.checker.core.scenario import Scenario, ScriptedMessage, scripted_bounds
 from precede.checker.core.semantics import Run
-from ..explicit.breadth_first import BreadthFirstSearch
+from ..explicit.checks.local_checks import NEEDLESS_DELAY
+from ..explicit.checks.property_monitors import assign_bits
 from ..explicit.explore import build_counterexample
-from ..explicit.local_checks import NEEDLESS_DELAY
-from ..explicit.property_monitors import assign_bits
+from ..explicit.searches.breadth_first import BreadthFirstSearch
 from ..explicit.state_space import StateSpace
-from ..explicit.tables import Array
+from ..explicit.storage.tables import Array
 from .closure import Closure
 from .tables import SendScript
 from .transmission_closure import TransmissionClosure

@@ -23,18 +23,9 @@ from typing import NamedTuple
 
 from precede.checker.support.native.arrays import Bytes, Int64s
 from precede.checker.support.native.kernels import kernel
-from ..explicit.causal_pasts import is_deliverable, is_subset
-from ..explicit.enabled_actions import FIFO_DELIVERY
-from ..explicit.tables import (
-    CRASHED_ID,
-    HeldLists,
-    IntMap,
-    LocalStates,
-    LocalSteps,
-    Pasts,
-    Sends,
-    SpaceTables,
-)
+from ..explicit.states.enabled_actions import FIFO_DELIVERY
+from ..explicit.steps.causal_pasts import is_deliverable, is_subset
+from ..explicit.storage.tables import CRASHED_ID, HeldLists, IntMap, LocalStates, LocalSteps, Pasts, Sends, SpaceTables
 from .compatibility import can_coexist
 from .transmission_faults import faults_allowed, find_receive_step, newest_unreceived
 from .transmission_tables import TransmissionTables

@@ -12,8 +12,8 @@ from precede.checker.core.limits import Aborted
 from precede.checker.core.result import PropertyResult
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
-from ..explicit.enabled_actions import FIFO_DELIVERY
-from ..explicit.local_checks import NEEDLESS_DELAY
+from ..explicit.checks.local_checks import NEEDLESS_DELAY
+from ..explicit.states.enabled_actions import FIFO_DELIVERY
 from .closure import Closure
 from .deadlocks import DeadlockSearch, has_deadlock, has_idle_cycle, mark_quiescent, may_stay_buffered
 from .transmission_closure import TransmissionClosure

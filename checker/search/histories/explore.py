@@ -31,15 +31,15 @@ from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from precede.checker.support.verdicts import Verdict
-from ..explicit.abstraction_levels import FULL
+from ..explicit.checks.local_checks import NEEDLESS_DELAY
+from ..explicit.checks.property_monitors import MINIMALITY_PARTS, Properties, PropertyMonitor, assign_bits
 from ..explicit.decoding import Decoder
-from ..explicit.enabled_actions import FIFO
 from ..explicit.event_counts import may_have_refused_send, weigh_evidence
 from ..explicit.explore import NO_FACTS_RESULT
-from ..explicit.local_checks import NEEDLESS_DELAY
-from ..explicit.property_monitors import MINIMALITY_PARTS, Properties, PropertyMonitor, assign_bits
-from ..explicit.search import record_early_stop
+from ..explicit.searches.search import record_early_stop
 from ..explicit.state_space import ForwardingNeeded, StateSpace
+from ..explicit.states.enabled_actions import FIFO
+from ..explicit.steps.abstraction_levels import FULL
 from . import applicability, confirmation
 from .applicability import MergingSpace, explain_no_symmetry, explain_unsupported, needs_transmissions
 from .closure import Closure

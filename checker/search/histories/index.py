@@ -20,13 +20,8 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import kernel
-from ..explicit.abstraction_levels import previous_send
-from ..explicit.tables import (
-    Pasts,
-    Sends,
-    SpaceTables,
-    mix,
-)
+from ..explicit.steps.abstraction_levels import previous_send
+from ..explicit.storage.tables import Pasts, Sends, SpaceTables, mix
 from .compatibility import can_coexist
 from .symmetry import Symmetry, is_in_sample, is_representative
 from .tables import CHECK_ONLY, SATURATED, Cells, Frontiers, Index

@@ -23,15 +23,10 @@ from __future__ import annotations
 
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
-from ..explicit.abstraction_levels import FULL
-from ..explicit.causal_pasts import has_bit, is_addressed, is_delivered
-from ..explicit.enabled_actions import FIFO_DELIVERY
-from ..explicit.tables import (
-    IntMap,
-    SpaceTables,
-    find_slot,
-    pair_key,
-)
+from ..explicit.states.enabled_actions import FIFO_DELIVERY
+from ..explicit.steps.abstraction_levels import FULL
+from ..explicit.steps.causal_pasts import has_bit, is_addressed, is_delivered
+from ..explicit.storage.tables import IntMap, SpaceTables, find_slot, pair_key
 from .channel_order import BLOCKED
 from .compatibility import is_known_to
 from .index import find_frontier

@@ -27,16 +27,9 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
-from ..explicit.abstraction_levels import LIGHT, previous_send
-from ..explicit.causal_pasts import has_bit
-from ..explicit.tables import (
-    LocalStates,
-    LocalSteps,
-    Pasts,
-    Sends,
-    SpaceTables,
-    mix,
-)
+from ..explicit.steps.abstraction_levels import LIGHT, previous_send
+from ..explicit.steps.causal_pasts import has_bit
+from ..explicit.storage.tables import LocalStates, LocalSteps, Pasts, Sends, SpaceTables, mix
 from .tables import CHECK_ONLY, DROPPED, SATURATED, Frontiers, LocalEntries
 from .violations import newest_known_send
 

@@ -22,7 +22,7 @@ from typing import NamedTuple, Protocol
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Words
-from ..explicit.tables import Array, new_hash_index
+from ..explicit.storage.tables import Array, new_hash_index
 
 SendScript = tuple[tuple[frozenset[int], ...], ...]
 """For each process, the destinations of its messages in the order of their sends."""

@@ -21,11 +21,11 @@ import numpy as np
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.support.stop_reason import Stopped, StopReason
-from ..explicit.local_steps import WAITS_NEEDLESSLY
-from ..explicit.property_monitors import PropertyMonitor
+from ..explicit.checks.property_monitors import PropertyMonitor
 from ..explicit.state_space import StateSpace
-from ..explicit.step_tables import MissingSteps
-from ..explicit.tables import Array, reserve, reserve_hashed
+from ..explicit.steps.local_steps import WAITS_NEEDLESSLY
+from ..explicit.storage.step_tables import MissingSteps
+from ..explicit.storage.tables import Array, reserve, reserve_hashed
 from .channel_order import offer_in_order
 from .tables import Span, iter_pair_batches, new_pair_buffer
 from .transmission_faults import count_unknown_parcels, drop_excess_faults, take_crashes, take_receipts

@@ -20,15 +20,9 @@ from __future__ import annotations
 
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel
-from ..explicit.enabled_actions import FIFO_DELIVERY, UNORDERED
-from ..explicit.local_steps import WAITS
-from ..explicit.tables import (
-    CRASHED_ID,
-    IntMap,
-    SpaceTables,
-    find_slot,
-    pair_key,
-)
+from ..explicit.states.enabled_actions import FIFO_DELIVERY, UNORDERED
+from ..explicit.steps.local_steps import WAITS
+from ..explicit.storage.tables import CRASHED_ID, IntMap, SpaceTables, find_slot, pair_key
 from .channel_order import BLOCKED
 from .transmission_steps import copy_knowledge, has_received, insert_received, intern_knowledge, newest_known, take_step
 from .transmission_tables import COUNT_BITS, CRASH, DUPLICATE, LOSS, RESTART, TransmissionTables

@@ -20,15 +20,11 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s
 from precede.checker.support.native.kernels import inlined, kernel
-from ..explicit.causal_pasts import is_subset
-from ..explicit.interning import intern_held
-from ..explicit.local_checks import NEEDLESS_DELAY
-from ..explicit.local_steps import WAITS_NEEDLESSLY
-from ..explicit.tables import (
-    HeldLists,
-    SpaceTables,
-    mix,
-)
+from ..explicit.checks.local_checks import NEEDLESS_DELAY
+from ..explicit.steps.causal_pasts import is_subset
+from ..explicit.steps.local_steps import WAITS_NEEDLESSLY
+from ..explicit.storage.interning import intern_held
+from ..explicit.storage.tables import HeldLists, SpaceTables, mix
 from .transmission_tables import DUPLICATE, Knowledge, Nodes, TransmissionTables
 from .violations import ViolationLog, record_violation
 

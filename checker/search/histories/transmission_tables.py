@@ -20,8 +20,8 @@ from typing import NamedTuple
 import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Words
-from ..explicit.settings import SystemConfig
-from ..explicit.tables import Array, HeldLists, new_hash_index
+from ..explicit.storage.settings import SystemConfig
+from ..explicit.storage.tables import Array, HeldLists, new_hash_index
 from .tables import Cells, Frontiers
 
 COUNT_BITS = 12

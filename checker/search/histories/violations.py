@@ -20,17 +20,11 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word
 from precede.checker.support.native.kernels import inlined, kernel
-from ..explicit.abstraction_levels import FULL
-from ..explicit.causal_pasts import is_subset
-from ..explicit.local_checks import NEEDLESS_DELAY
-from ..explicit.local_steps import WAITS_NEEDLESSLY
-from ..explicit.tables import (
-    LocalStates,
-    Packets,
-    Pasts,
-    Sends,
-    SpaceTables,
-)
+from ..explicit.checks.local_checks import NEEDLESS_DELAY
+from ..explicit.steps.abstraction_levels import FULL
+from ..explicit.steps.causal_pasts import is_subset
+from ..explicit.steps.local_steps import WAITS_NEEDLESSLY
+from ..explicit.storage.tables import LocalStates, Packets, Pasts, Sends, SpaceTables
 from .tables import LocalEntries
 
 PROPERTY_BITS = 31

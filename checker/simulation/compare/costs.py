@@ -16,8 +16,8 @@ import numpy as np
 from precede.checker.core.loading import LoadedModel
 from precede.models import Model, Packet, Signal
 from precede.models.sa import SA
-from ..event_loop import BYTES, SENT
-from ..kernels import simulate
+from ..compiled.event_loop import BYTES, SENT
+from ..compiled.kernels import simulate
 from ..outcome import COUNTS, Outcome
 from ..simulation import Simulation
 from ..workload import Floats, Schedule, Workload

@@ -12,7 +12,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import LogLocator, NullLocator
 
-from ..plotting import style_of
+from ..study.plotting import style_of
 from .summary import Point
 
 PANELS = {"bytes": "bytes on the wire, per copy", "latency": "send to delivery, ms", "memory": "bytes in a process"}

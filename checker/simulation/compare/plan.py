@@ -25,7 +25,7 @@ from precede.checker.support.progress import REFRESH_SECONDS
 from precede.checker.support.version import TOOL
 from precede.models.catalog import CATALOG
 from ..local_runs import require_pure
-from ..statistics import Row
+from ..study.statistics import Row
 from ..workload import Workload, generate_schedule
 from .costs import MeasuredSimulation, choose_memory_samples, compute_metrics, has_kernel, measured_messages, run_kernel
 

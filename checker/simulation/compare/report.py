@@ -16,7 +16,7 @@ from precede.checker.support.files import require_writable, write_bytes, write_t
 from precede.checker.support.formats import STUDY_COMPARISON
 from precede.checker.support.verdicts import worst_exit_code
 from ..local_runs import require_effective
-from ..statistics import Row
+from ..study.statistics import Row
 from ..workload import Workload
 from . import plan, summary
 

@@ -11,8 +11,8 @@ from typing import NamedTuple
 from precede.checker.core.loading import LoadedModel
 from precede.checker.support.files import escape_csv_formula
 from ..outcome import COUNTS, explain_missing_evidence
-from ..plotting import SENDER_BYTES_NOTE, format_estimate
-from ..statistics import Estimate, Row, estimate_mean
+from ..study.plotting import SENDER_BYTES_NOTE, format_estimate
+from ..study.statistics import Estimate, Row, estimate_mean
 from ..workload import Workload
 from .value_sizes import SIZE_RULE
 

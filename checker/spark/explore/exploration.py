@@ -27,6 +27,7 @@ from precede.checker.core.properties import FAULT_PROPERTIES, UserProperty, prop
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.trace.values import encode
+from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor, assign_bits
 from precede.checker.search.explicit.decoding import Decoder
 from precede.checker.search.explicit.event_counts import may_have_refused_send, weigh_evidence
 from precede.checker.search.explicit.explore import (
@@ -34,10 +35,9 @@ from precede.checker.search.explicit.explore import (
     build_delivery_lasso_result,
     build_property_result,
 )
-from precede.checker.search.explicit.fair_cycles import find_lasso
-from precede.checker.search.explicit.property_monitors import PropertyMonitor, assign_bits
+from precede.checker.search.explicit.searches.fair_cycles import find_lasso
 from precede.checker.search.explicit.state_space import ForwardingNeeded, StateSpace, retry_with_forwarding
-from precede.checker.search.explicit.visited import half_of, rehash_states
+from precede.checker.search.explicit.states.visited import half_of, rehash_states
 from precede.checker.support.errors import CallDoesNotReturn
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory

@@ -23,9 +23,18 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from precede.checker.core.trace.values import encode
-from precede.checker.search.explicit.settings import SystemConfig
 from precede.checker.search.explicit.state_space import StateSpace
-from precede.checker.search.explicit.tables import Array, HeldLists, LocalStates, Packets, Pasts, Sends, Timelines, mix
+from precede.checker.search.explicit.storage.settings import SystemConfig
+from precede.checker.search.explicit.storage.tables import (
+    Array,
+    HeldLists,
+    LocalStates,
+    Packets,
+    Pasts,
+    Sends,
+    Timelines,
+    mix,
+)
 from precede.checker.support.native.arrays import Int32s, Integers, Word, Words
 from precede.checker.support.native.kernels import kernel
 from precede.models import Packet, Signal

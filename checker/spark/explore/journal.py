@@ -13,10 +13,10 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from precede.checker.search.explicit.enabled_actions import QUERY
 from precede.checker.search.explicit.state_space import StateSpace
-from precede.checker.search.explicit.step_tables import MissingSteps
-from precede.checker.search.explicit.tables import Array
+from precede.checker.search.explicit.states.enabled_actions import QUERY
+from precede.checker.search.explicit.storage.step_tables import MissingSteps
+from precede.checker.search.explicit.storage.tables import Array
 from precede.checker.support.errors import EnvironmentProblem
 from ..storage import arrow_source
 from .folder import ExplorationFolder

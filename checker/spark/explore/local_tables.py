@@ -18,13 +18,13 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from precede.checker.core.model_calls.contract import packet_size
-from precede.checker.search.explicit.causal_pasts import past_of_deliveries
-from precede.checker.search.explicit.local_checks import NEEDLESS_DELAY
-from precede.checker.search.explicit.local_steps import WAITS_NEEDLESSLY
-from precede.checker.search.explicit.protocol_tables import OPTIONAL
-from precede.checker.search.explicit.speculative_calls import without_queries
+from precede.checker.search.explicit.calls.speculative_calls import without_queries
+from precede.checker.search.explicit.checks.local_checks import NEEDLESS_DELAY
 from precede.checker.search.explicit.state_space import StateSpace
-from precede.checker.search.explicit.tables import CRASHED_ID, Array, HeldLists, LocalStates, Pasts, Sends
+from precede.checker.search.explicit.steps.causal_pasts import past_of_deliveries
+from precede.checker.search.explicit.steps.local_steps import WAITS_NEEDLESSLY
+from precede.checker.search.explicit.steps.protocol_tables import OPTIONAL
+from precede.checker.search.explicit.storage.tables import CRASHED_ID, Array, HeldLists, LocalStates, Pasts, Sends
 from precede.checker.support.native.arrays import Int32s, Word
 from precede.checker.support.native.kernels import kernel
 from precede.models import Packet

@@ -14,9 +14,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from precede.checker.search.explicit.settings import ScenarioMasks, StepRules, SystemConfig
 from precede.checker.search.explicit.state_space import StateSpace
-from precede.checker.search.explicit.tables import (
+from precede.checker.search.explicit.storage.settings import ScenarioMasks, StepRules, SystemConfig
+from precede.checker.search.explicit.storage.tables import (
     MAX_LOAD,
     Array,
     IntMap,

@@ -26,12 +26,12 @@ import pyarrow as pa
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.result import Schedule
+from precede.checker.search.explicit.checks.local_checks import FAILURE
+from precede.checker.search.explicit.checks.property_monitors import PropertyMonitor
 from precede.checker.search.explicit.decoding import Decoder
-from precede.checker.search.explicit.local_checks import FAILURE
-from precede.checker.search.explicit.property_monitors import PropertyMonitor
-from precede.checker.search.explicit.search import Search, ViolationSite
+from precede.checker.search.explicit.searches.search import Search, ViolationSite
 from precede.checker.search.explicit.state_space import StateSpace
-from precede.checker.search.explicit.tables import Array
+from precede.checker.search.explicit.storage.tables import Array
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.signals import suspend_deadlines
 from ..storage import StoragePath

@@ -25,7 +25,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from precede.checker.search.explicit.tables import Array, mix
+from precede.checker.search.explicit.storage.tables import Array, mix
 from precede.checker.support.native.arrays import Int32s, Int64s, Word
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from ..storage import StoragePath

@@ -11,8 +11,8 @@ from typing import Protocol
 import numpy as np
 import pyarrow as pa
 
-from precede.checker.search.explicit.settings import SystemConfig
-from precede.checker.search.explicit.tables import Array, LocalStates, Packets, Pasts
+from precede.checker.search.explicit.storage.settings import SystemConfig
+from precede.checker.search.explicit.storage.tables import Array, LocalStates, Packets, Pasts
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.native.arrays import Int32s, Integers
 from precede.checker.support.native.kernels import kernel

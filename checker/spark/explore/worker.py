@@ -17,12 +17,12 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from precede.checker.search.explicit.local_checks import PROPERTY_BITS
-from precede.checker.search.explicit.search import BLOCK_SIZE
-from precede.checker.search.explicit.state_vectors import FirstViolations, Scratch, Successors
-from precede.checker.search.explicit.step_tables import MissingSteps
-from precede.checker.search.explicit.successors import ThreadBuffers, expand_states
-from precede.checker.search.explicit.tables import Array
+from precede.checker.search.explicit.checks.local_checks import PROPERTY_BITS
+from precede.checker.search.explicit.searches.search import BLOCK_SIZE
+from precede.checker.search.explicit.states.state_vectors import FirstViolations, Scratch, Successors
+from precede.checker.search.explicit.states.successors import ThreadBuffers, expand_states
+from precede.checker.search.explicit.storage.step_tables import MissingSteps
+from precede.checker.search.explicit.storage.tables import Array
 from .fingerprints import fingerprint_states
 from .folder import ExplorationFolder
 from .replication import Replica, Setting, Update

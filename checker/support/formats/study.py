@@ -69,11 +69,11 @@ SIMULATION = Format(
         ),
         "workload": (
             dict[str, str | float | None],
-            "the parameters by name, times in seconds; see checker/simulation/tables.py",
+            "the parameters by name, times in seconds; see checker/simulation/study/tables.py",
         ),
         "figures": (
             dict[str, float | None],
-            "the figures by name, null where nothing was measured; see checker/simulation/tables.py",
+            "the figures by name, null where nothing was measured; see checker/simulation/study/tables.py",
         ),
     },
 )

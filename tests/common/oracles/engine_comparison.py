@@ -30,10 +30,10 @@ from precede.checker.search import reduction
 from precede.checker.search.directed import walks
 from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.search.dispatch import check_problem, model_check
-from precede.checker.search.explicit import random_walks
-from precede.checker.search.explicit.abstraction_levels import FULL
 from precede.checker.search.explicit.explore import ARRIVAL_UNKNOWN, explore
+from precede.checker.search.explicit.searches import random_walks
 from precede.checker.search.explicit.state_space import retry_with_forwarding
+from precede.checker.search.explicit.steps.abstraction_levels import FULL
 from precede.checker.search.histories import explore_histories
 from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE, UnconfirmedCallError
 from precede.checker.search.vacuity_checks import downgrade_unfinished_scenario

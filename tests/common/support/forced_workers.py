@@ -6,8 +6,8 @@ import time
 from dataclasses import dataclass, field
 
 from precede.checker.core.model_calls import portability
-from precede.checker.search.explicit import parallel_calls
-from precede.checker.search.explicit.call_results import ResultStore
+from precede.checker.search.explicit.calls import parallel_calls
+from precede.checker.search.explicit.calls.call_results import ResultStore
 from precede.checker.support import portable
 from precede.checker.support.process_pool import ProcessPool
 

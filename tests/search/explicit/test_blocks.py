@@ -8,8 +8,9 @@ import numpy as np
 import pytest
 
 from precede import check
-from precede.checker.search.explicit import blocks, breadth_first, search, visited
-from precede.checker.search.explicit.state_vectors import Successors
+from precede.checker.search.explicit.searches import blocks, breadth_first, search
+from precede.checker.search.explicit.states import visited
+from precede.checker.search.explicit.states.state_vectors import Successors
 from precede.checker.support.portable import use_workers
 from tests.common.fixtures.random_problems import draw_problem
 from tests.common.oracles.engine_comparison import compare_engines

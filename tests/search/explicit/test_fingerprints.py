@@ -18,10 +18,11 @@ from precede.checker.cli import run as precede
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import Limits, explore, hash_compaction
-from precede.checker.search.explicit.fingerprints import count_pairs, omission_probability
-from precede.checker.search.explicit.hash_compaction import CYCLES_NOT_SEARCHED, RowFile
-from precede.checker.search.explicit.symmetry_hashes import fingerprint_states
+from precede.checker.search.explicit import Limits, explore
+from precede.checker.search.explicit.searches import hash_compaction
+from precede.checker.search.explicit.searches.hash_compaction import CYCLES_NOT_SEARCHED, RowFile
+from precede.checker.search.explicit.states.fingerprints import count_pairs, omission_probability
+from precede.checker.search.explicit.symmetry.symmetry_hashes import fingerprint_states
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.models import Message, Model, Packet, Signal, Step
 from tests.common.support.state_searches import assert_counterexamples_replay, comparable_fields, explore_model

@@ -25,7 +25,7 @@ from precede.checker.core.loading.transfer import dump_with_code
 from precede.checker.core.loading.user_code import run_file
 from precede.checker.core.model_calls.hidden_state import find_variables
 from precede.checker.core.model_calls.portability import compares_identities, depends_on_interpreter
-from precede.checker.search.explicit import parallel_calls
+from precede.checker.search.explicit.calls import parallel_calls
 from precede.checker.support.errors import ImpureModel, ModelError
 from precede.checker.support.portable import cpu_quota, current_memory
 from precede.checker.support.process_pool import ProcessPool, Task

@@ -21,7 +21,7 @@ import pytest
 
 from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.search.explicit import reduced_search
+from precede.checker.search.explicit.reduction import reduced_search
 from precede.checker.support.errors import ConfigurationError
 from tests.common.fixtures.problem_strategies import (
     FAULT_COMBINATIONS,

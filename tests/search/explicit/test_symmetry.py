@@ -26,7 +26,8 @@ from precede.checker.core.causal_past import Past, Sent
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import GlobalState, Limits, explore, iter_states, process_symmetry
+from precede.checker.search.explicit import GlobalState, Limits, explore, iter_states
+from precede.checker.search.explicit.symmetry import process_symmetry
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Packet, Step
 from precede.models.null import Null

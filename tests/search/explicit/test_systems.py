@@ -136,7 +136,7 @@ def test_a_token_that_goes_round_for_ever_starves_no_delivery() -> None:
 
 
 def test_a_model_that_floods_the_network_is_an_error_and_not_an_endless_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("precede.checker.search.explicit.search.MAX_IN_TRANSIT", 40)
+    monkeypatch.setattr("precede.checker.search.explicit.searches.search.MAX_IN_TRANSIT", 40)
     calls = calls_of(Flood(), {"sends": 1, "dests": "unicast", "processes": 2})
     with pytest.raises(ModelError, match="packets in transit"):
         explore(calls, calls.bounds, ("Delivery",))

@@ -1,0 +1,1 @@
+"""Calls of the Python model: each is made once, in batches, here or in worker processes."""

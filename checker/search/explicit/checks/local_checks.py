@@ -1,0 +1,121 @@
+"""The violation bits of the built-in properties, and kernels that check Minimality and NoNeedlessDelay.
+
+Minimality compares the "facts" (message M must still reach destination d) that a model state or packet asserts with
+those that its causal past requires: M is `known`, is not known to be delivered at d (`own`), and precedes no other
+known message to d (`cover`). These are bit masks (see `tables`); `strange` flags a fact outside the bounds.
+NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
+"""
+
+# mypy: disable-error-code="no-any-return"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.incarnations import NAME_ONLY
+from precede.checker.support.native.kernels import inlined, kernel
+from ..steps.causal_pasts import is_addressed, is_deliverable, past_of_deliveries
+from ..steps.message_lookup import matches_id
+from ..storage.step_tables import ModelTables
+from ..storage.tables import DELIVERY_COUNT, FIRST_DELIVERY, MORE, FactMasks, Sends, SpaceTables
+
+NEGATIVE_INDICES = False
+
+CAUSAL_ORDER = 1 << 0  # a message is delivered before one that must precede it
+NEEDLESS_DELAY = 1 << 1  # a message is held back although it could be delivered
+DEADLOCK = 1 << 2  # nothing more must happen, and a message is undelivered
+STATE_MISSING = 1 << 3  # Minimality: a model state lacks a required fact
+STATE_REDUNDANT = 1 << 4  # Minimality: it asserts a fact that is not required
+PACKET_MISSING = 1 << 5  # the same two for a packet
+PACKET_REDUNDANT = 1 << 6
+INTEGRITY = 1 << 7  # a message is delivered twice, or at a process to which it is not addressed
+FIRST_USER_BIT = 1 << 8
+"""The first bit for a user's own properties."""
+FIFO_ORDER = 1 << 30
+"""A message is delivered before an earlier one of its sender. Unless that is checked, this is the last user bit."""
+FAILURE = 1 << 31
+"""The bit that a search records when it takes a step in which the model or a property has raised an exception."""
+FAILED = -FAILURE
+"""The same bit in the columns `flags`, which are signed 32-bit numbers."""
+PROPERTY_BITS = 32
+ALL_BITS = (1 << PROPERTY_BITS) - 1
+
+FACTS_FAILED = 2
+"""In `FactMasks.strange`: the model raised an exception when it was asked for these facts."""
+
+
+@inlined
+def check_state_facts(space: SpaceTables, facts: FactMasks, local: int) -> int:
+    """Return the Minimality bits of a local state: its asserted facts against those that its past requires."""
+    pasts, sends, locals = space.pasts, space.sends, space.locals
+    past = locals.past[local]
+    model = locals.model[local]
+    if facts.strange[model] == FACTS_FAILED:
+        return FAILED
+    missing = False
+    redundant = facts.strange[model] != 0
+    for destination in range(pasts.newest.shape[1]):
+        there = past_of_deliveries(pasts, sends, past, destination)
+        for word in range(pasts.own.shape[1]):
+            settled = pasts.cover[past, destination, word] | pasts.own[there, word]
+            required = pasts.known[past, destination, word] & ~settled
+            asserted = facts.asserted[model, destination, word]
+            missing = missing or required & ~asserted != np.uint64(0)
+            redundant = redundant or asserted & ~required != np.uint64(0)
+    return (STATE_MISSING if missing else 0) | (STATE_REDUNDANT if redundant else 0)
+
+
+@kernel
+def check_packet_facts(space: SpaceTables, facts: FactMasks, packet: int) -> int:
+    """Return the Minimality bits of a packet. Facts about its message's other destinations are not required."""
+    pasts, sends, packets = space.pasts, space.sends, space.packets
+    event = packets.event[packet]
+    past = sends.past[event]
+    copy = packets.copy[packet]
+    if facts.strange[copy] == FACTS_FAILED:
+        return FAILED
+    missing = False
+    redundant = facts.strange[copy] != 0
+    for destination in range(pasts.newest.shape[1]):
+        addressed = is_addressed(space.rules, sends, event, destination)
+        there = past_of_deliveries(pasts, sends, past, destination)
+        for word in range(pasts.own.shape[1]):
+            settled = pasts.cover[past, destination, word] | pasts.own[there, word]
+            required = pasts.known[past, destination, word] & ~settled
+            if addressed and destination != packets.to[packet]:
+                required = np.uint64(0)
+            asserted = facts.asserted[copy, destination, word]
+            missing = missing or required & ~asserted != np.uint64(0)
+            redundant = redundant or asserted & ~required != np.uint64(0)
+    return (PACKET_MISSING if missing else 0) | (PACKET_REDUNDANT if redundant else 0)
+
+
+@inlined
+def may_deliver(sends: Sends, model: ModelTables, answer: int, event: int) -> bool:
+    """Return whether the alternative `answer` (-1: none), or a later one of its call, delivers the send `event`."""
+    answers, messages = model.answers, model.messages
+    while answer >= 0:
+        first = answers.rows[answer, FIRST_DELIVERY]
+        for place in range(first, first + answers.rows[answer, DELIVERY_COUNT]):
+            message = model.delivered.items[place]
+            if matches_id(sends, event, messages, message) and (
+                messages.tag[message] == NAME_ONLY or messages.dests[message] == sends.dests[event]
+            ):
+                return True
+        answer = answer + 1 if answers.rows[answer, MORE] != 0 else -1
+    return False
+
+
+@inlined
+def delays_needlessly(space: SpaceTables, model: ModelTables, local: int, answer: int) -> bool:
+    """Return whether the process holds a deliverable message that none of its internal steps delivers.
+
+    `answer` is the first alternative of the internal steps, or -1.
+    """
+    past, item = space.locals.past[local], space.locals.held[local]
+    while item > 0:
+        event = space.held.event[item]
+        if is_deliverable(space.pasts, space.sends, past, event) and not may_deliver(space.sends, model, answer, event):
+            return True
+        item = space.held.rest[item]
+    return False

@@ -1,0 +1,400 @@
+"""Assigns a violation bit to each property, and evaluates the properties that are written in Python.
+
+`PropertyMonitor` checks properties of one local state, packet or step, and `GlobalMonitor` those that span processes.
+Each evaluates a property once for each distinct combination of the values that it reads.
+
+A *local state* is a model state with its causal past, and `rows` are global states as integer vectors. TotalOrder says
+that processes deliver common messages in the same order, and Agreement that a message delivered at one destination
+reaches all live ones. A state is *quiescent* if only faults and optional sends can happen in it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from operator import itemgetter
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from precede.checker.core.properties import (
+    GLOBAL_PROPERTIES,
+    SignalVerdict,
+    UserProperty,
+    depends_on_delivery_order,
+    is_global,
+    judge_signal,
+    property_name,
+)
+from precede.checker.core.result import PropertyResult
+from precede.checker.core.semantics.violations import common_messages, find_disagreement, find_inversion
+from precede.checker.core.vacuity import Evidence
+from precede.checker.support.errors import PropertyError, UsageError
+from precede.checker.support.verdicts import Verdict
+from precede.models import Message
+from ..decoding import Decoder
+from ..storage.step_tables import MissingSteps
+from ..storage.tables import CRASHED_ID, Array, find_slot, pair_key
+from . import local_checks
+from .local_checks import FAILED, FIRST_USER_BIT, PACKET_MISSING, PACKET_REDUNDANT, STATE_MISSING, STATE_REDUNDANT
+
+Properties = tuple[str | UserProperty, ...]
+LazyValues = dict[str, Callable[[], Any]]
+"""For each parameter that a property may have, a function that decodes its value."""
+Arguments = tuple[LazyValues, dict[str, Any]]
+"""The values of one evaluation, and for each parameter a cheap stand-in, such as its number, for the cache key."""
+
+MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
+NO_PAIR_NOTE = "no two processes ever delivered the same two messages"
+NO_PAIR = Evidence(0, NO_PAIR_NOTE, "allow two sends that have two destinations in common")
+NO_STEP = Evidence(0, "no single process ever took a step", "for joint steps and faults, use a property of states")
+NO_PACKET = Evidence(0, "no packet was ever transmitted", "let a step transmit a Packet")
+SIGNAL_REMEDY = "let the property handle a Signal, which has `sender`, `to` and `control`"
+ONE_SENDER_NOTE = (
+    "only messages of the same sender were compared, since no two processes shared messages of two senders"
+)
+
+
+MINIMALITY_PARTS = {
+    "missing in states": STATE_MISSING,
+    "redundant in states": STATE_REDUNDANT,
+    "missing in packets": PACKET_MISSING,
+    "redundant in packets": PACKET_REDUNDANT,
+}
+MAX_PYTHON_PROPERTIES = 23
+"""The most Python properties in one search: one for each bit of `flags` from `FIRST_USER_BIT` upwards."""
+
+BUILT_IN_BITS = {
+    "CausalOrder": local_checks.CAUSAL_ORDER,
+    "FifoOrder": local_checks.FIFO_ORDER,
+    "Delivery": local_checks.DEADLOCK,
+    "Integrity": local_checks.INTEGRITY,
+    "NoNeedlessDelay": local_checks.NEEDLESS_DELAY,
+    "Minimality": STATE_MISSING | STATE_REDUNDANT | PACKET_MISSING | PACKET_REDUNDANT,
+}
+
+
+class GlobalMonitor:
+    """Checks TotalOrder and the user's global properties, and finds the states that may violate Agreement.
+
+    `items` maps each bit to its property. The search adds the bit of a liveness property to `pending` when it meets a
+    state that would violate the property if a run stayed there.
+    """
+
+    def __init__(self, decoder: Decoder, properties: Properties, bits: dict[str, int]) -> None:
+        self.decoder, self.space = decoder, decoder.space
+        self.items = {bits[property_name(item)]: item for item in properties if is_global(item)}
+        self.pending: set[int] = set()
+        self._max_senders = 0
+        """The most senders among two or more messages that two processes have both delivered, until it exceeds 1."""
+        self._cache: dict[int, dict[bytes, int]] = {bit: {} for bit in self.items}
+        """For each property, and each combination of the values that it reads: 0, its bit, or FAILED."""
+        self._sequences: dict[tuple[tuple[Message, ...], frozenset[int]], int] = {}
+        self._sequence_of = np.zeros(0, np.int32)
+
+    def find_violations(self, bit: int, rows: Array) -> Array:
+        """Return the indices of the `rows` that violate the property of `bit` (Agreement: if they are quiescent)."""
+        return np.flatnonzero(self.evaluate(bit, rows) == bit)
+
+    def evaluate(self, bit: int, rows: Array) -> Array:
+        """Return for each row 0 if the property of `bit` holds there, that bit if not, and FAILED if it raises."""
+        item, results = self.items[bit], self._cache[bit]
+        locals_ = rows[:, : self.space.processes]
+        keys = np.ascontiguousarray(np.hstack(self._cache_key_columns(item, locals_)), np.int32)
+        # View each row of keys as one string of bytes, so that NumPy finds the distinct rows quickly.
+        packed = keys.view(f"V{keys.shape[1] * keys.itemsize}").ravel()
+        distinct, places, inverse = np.unique(packed, return_index=True, return_inverse=True)
+        outcomes = []
+        for key, place in zip(distinct.tolist(), places.tolist(), strict=True):
+            if key not in results:
+                try:
+                    results[key] = bit if self._is_violated(item, locals_[place].tolist()) else 0
+                except PropertyError as error:
+                    self.space.model.defer(error)
+                    results[key] = FAILED
+            outcomes.append(results[key])
+        return np.array(outcomes, np.int32)[inverse]
+
+    def collect_evidence(self) -> dict[str, Evidence]:
+        """Count, for TotalOrder and the user's properties, the distinct combinations of values that they were given."""
+        evidence = {}
+        for bit, item in self.items.items():
+            if isinstance(item, UserProperty):
+                evidence[item.name] = Evidence(len(self._cache[bit]))
+            elif item == "TotalOrder":
+                evidence[item] = Evidence(len(self._cache[bit])) if self._max_senders else NO_PAIR
+        return evidence
+
+    def qualify_result(self, result: PropertyResult) -> PropertyResult:
+        """Add a note to `holds` for TotalOrder if the bound left little to compare."""
+        if result.verdict != Verdict.HOLDS or result.name != "TotalOrder" or self._max_senders > 1:
+            return result
+        is_small = self.space.processes < 4 and self.space.bounds.self_addressed == "forbidden"
+        return replace(result, note=f"{ONE_SENDER_NOTE}; {MORE_PROCESSES_HINT}" if is_small else ONE_SENDER_NOTE)
+
+    def _cache_key_columns(self, item: str | UserProperty, locals_: Array) -> list[Array]:
+        """Return columns that are equal for two states if the property sees the same values in both."""
+        models, pasts = self.space.locals.model[locals_], self.space.locals.past[locals_]
+        if item == "Agreement":
+            return [pasts, models == CRASHED_ID]
+        needs = {"deliveries"} if isinstance(item, str) else item.needs
+        columns = [models] if "states" in needs else []
+        columns += [pasts] if "pasts" in needs else []
+        columns += [self._sequence_numbers()[self.space.pasts.timeline[pasts]]] if "deliveries" in needs else []
+        return columns
+
+    def _sequence_numbers(self) -> Array:
+        """Return, for each timeline, the number of its sequence of deliveries."""
+        timelines = range(len(self._sequence_of), int(self.space.timelines.size[0]))
+        keys = ((self.decoder.delivery_sequence(t), self.decoder.simultaneous_deliveries(t)) for t in timelines)
+        new = [self._sequences.setdefault(key, len(self._sequences)) for key in keys]
+        if new:
+            self._sequence_of = np.concatenate([self._sequence_of, np.array(new, np.int32)])
+        return self._sequence_of
+
+    def _is_violated(self, item: str | UserProperty, locals_: list[int]) -> bool:
+        space, decoder = self.space, self.decoder
+        models, pasts = space.locals.model[locals_].tolist(), space.locals.past[locals_].tolist()
+        if item == "Agreement":
+            down = [p for p, model in enumerate(models, 1) if model == CRASHED_ID]
+            return find_disagreement([decoder.delivered_set(past) for past in pasts], down) is not None
+        values: LazyValues = {
+            "model": lambda: space.calls.model,
+            "states": lambda: tuple(None if model == CRASHED_ID else space.model.states[model] for model in models),
+            "pasts": lambda: tuple(map(decoder.decode_past, pasts)),
+            "deliveries": lambda: tuple(map(decoder.delivery_sequence, space.pasts.timeline[pasts].tolist())),
+        }
+        if isinstance(item, UserProperty):
+            return not item.judge(**{name: values[name]() for name in item.needs})
+        deliveries = values["deliveries"]()
+        if self._max_senders < 2:
+            shared = [common for _, _, common, _ in common_messages(deliveries) if len(common) > 1]
+            self._max_senders = max([self._max_senders, *(len({m.sender for m in common}) for common in shared)])
+        simultaneous = map(decoder.simultaneous_deliveries, space.pasts.timeline[pasts].tolist())
+        return find_inversion(deliveries, {(p, i) for p, own in enumerate(simultaneous, 1) for i in own}) is not None
+
+
+def assign_bits(properties: Properties) -> dict[str, int]:
+    """Map each property's name to its violation bits. Raises UsageError for too many Python properties."""
+    in_python = [item for item in properties if isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES]
+    limit = MAX_PYTHON_PROPERTIES - 1 if "FifoOrder" in properties else MAX_PYTHON_PROPERTIES  # it takes the last bit
+    if len(in_python) > limit:
+        raise UsageError(f"--property: at most {limit} properties of your own in one search")
+    bits = BUILT_IN_BITS | {property_name(item): FIRST_USER_BIT << index for index, item in enumerate(in_python)}
+    return {name: bits[name] for name in map(property_name, properties)}
+
+
+class CachedProperty(NamedTuple):
+    """A user's property with its bit and its cached results: 0, its bit, or FAILED. `key_of` gives the cache key."""
+
+    item: UserProperty
+    bit: int
+    key_of: Callable[[dict[str, Any]], Any]
+    results: dict[Any, int]
+
+
+@dataclass
+class SignalChecks:
+    """A user's property of packets with what it says of each signal.
+
+    `verdicts` is keyed by the signal's packet number and its sender's causal past; 0 if the property reads no past.
+    """
+
+    item: UserProperty
+    bit: int
+    verdicts: dict[tuple[int, int], SignalVerdict] = field(default_factory=dict)
+
+
+class PropertyMonitor:
+    """Evaluates a user's properties on new local states, packets and steps, once for each distinct argument list.
+
+    Some of these may be in no run. So an exception becomes the flag FAILED, if the search defers failures.
+    """
+
+    def __init__(self, decoder: Decoder, properties: Properties) -> None:
+        self.decoder = decoder
+        self.space = decoder.space
+        bits = assign_bits(properties)
+        self.by_kind: dict[str, list[CachedProperty]] = {"state": [], "packet": [], "step": []}
+        self._signal_checks: dict[str, SignalChecks] = {}
+        for p in properties:
+            if isinstance(p, UserProperty) and p.kind in self.by_kind:
+                key_of = itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs))
+                self.by_kind[p.kind].append(CachedProperty(p, bits[p.name], key_of, {}))
+                if p.covers_signals:
+                    self._signal_checks[p.name] = SignalChecks(p, bits[p.name])
+        self.active = any(self.by_kind.values())
+        self.by_name = {property_name(item): item for item in properties}
+        self.global_monitor = GlobalMonitor(decoder, properties, bits)
+        if any(map(depends_on_delivery_order, properties)):
+            self.space.track_delivery_order()
+        if "NoNeedlessDelay" in properties:
+            self.space.check_queued_packets()
+        if "FifoOrder" in properties:
+            self.space.check_fifo_order()
+        # The first local state, packet and joint step that are not checked yet. Packet 0 means none.
+        self._locals = 0
+        self._packets = 1
+        self._joint_steps = 0
+        self._checked_steps = 0
+
+    def _evaluate(self, kind: str, values: LazyValues, key: dict[str, Any]) -> int:
+        """Return the flags that the properties of one kind set; `key` has a number for each of the `values`."""
+        flags = 0
+        for item, bit, key_of, results in self.by_kind[kind]:
+            cache_key = key_of(key)
+            if cache_key not in results:
+                try:
+                    results[cache_key] = 0 if item.judge(**{name: values[name]() for name in item.needs}) else bit
+                except PropertyError as error:
+                    self.space.model.defer(error)
+                    results[cache_key] = FAILED
+            flags |= results[cache_key]
+        return flags
+
+    def _evaluate_signal(self, packet: int, sender: int) -> int:
+        """Return the flags that the properties set for a signal. `sender` is the local state after its step."""
+        space, flags = self.space, 0
+        for checks in self._signal_checks.values():
+            reads_past = "past" in checks.item.needs
+            past = int(space.locals.past[sender]) if reads_past else 0
+            if (packet, past) not in checks.verdicts:
+                values = {
+                    "model": space.calls.model,
+                    "packet": space.model.copies[space.packets.copy[packet]],
+                    "past": self.decoder.decode_past(past) if reads_past else None,
+                }
+                try:
+                    checks.verdicts[packet, past] = judge_signal(checks.item, values)
+                except PropertyError as error:
+                    space.model.defer(error)
+                    return FAILED
+            if checks.verdicts[packet, past].is_violated:
+                flags |= checks.bit
+        return flags
+
+    def collect_evidence(self, is_reached: Array) -> dict[str, Evidence]:
+        """Count the instances of each property whose instances are not just the sends or deliveries.
+
+        `is_reached` is the mask of the local states that the search has reached.
+        """
+        space, size = self.space, int(self.space.packets.size[0])
+        states = int(np.count_nonzero(space.locals.model[: len(is_reached)][is_reached] != CRASHED_ID))
+        packets = int(np.count_nonzero(space.packets.event[:size][space.packets.reached[:size] != 0]))
+        evidence = self.global_monitor.collect_evidence() | {"Minimality": Evidence(states + packets)}
+        for cached in self.by_kind["state"]:
+            evidence[cached.item.name] = Evidence(states)
+        for cached in self.by_kind["step"]:
+            evidence[cached.item.name] = NO_STEP._replace(evaluated=self._checked_steps)
+        for cached in self.by_kind["packet"]:
+            evidence[cached.item.name] = self._count_packets_and_signals(cached.item, packets)
+        return evidence
+
+    def _count_packets_and_signals(self, item: UserProperty, packets: int) -> Evidence:
+        """Return the evidence for a property that was evaluated on so many `packets`, and perhaps on signals."""
+        checked = self._signal_checks[item.name].verdicts if item.covers_signals else {}
+        verdicts = [verdict for (packet, _), verdict in checked.items() if self.space.packets.reached[packet]]
+        reasons = [verdict.skipped for verdict in verdicts if verdict.skipped]
+        evaluated = packets + len(verdicts) - len(reasons)
+        if not reasons:
+            return NO_PACKET._replace(evaluated=evaluated)
+        reason = f"only signals were transmitted, and the property skipped them all ({reasons[0]})"
+        return Evidence(evaluated, reason, SIGNAL_REMEDY, len(reasons), reasons[0])
+
+    def check_new_objects(self) -> None:
+        """Check the local states and packets that are new since the last call."""
+        space = self.space
+        for number in range(self._locals, int(space.locals.size[0])):
+            if self.by_kind["state"] and space.locals.model[number] != CRASHED_ID:
+                space.locals.flags[number] |= self._evaluate("state", *self._state_arguments(number))
+        self._locals = int(space.locals.size[0])
+        for number in range(self._packets, int(space.packets.size[0])):
+            if self.by_kind["packet"] and space.packets.event[number]:
+                space.packets.flags[number] |= self._evaluate("packet", *self._packet_arguments(number))
+        self._packets = int(space.packets.size[0])
+
+    def check_new_steps(self, missing: MissingSteps) -> None:
+        """Check the newly computed local steps, with their local states and packets."""
+        self.check_new_objects()
+        known = self.space.known_steps
+        for local, packet in missing.pairs[: missing.pair_count[0]].tolist():
+            self._check_step(local, packet, int(known.values[find_slot(known.keys, pair_key(local, packet))]))
+        senders, others = missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]]
+        self.check_sends_and_internals(senders, others)
+        joint = self.space.joint_steps
+        new, self._joint_steps = slice(self._joint_steps, int(joint.size[0])), int(joint.size[0])
+        for after in joint.next[new].T:
+            joint.flags[new] |= self.space.locals.flags[after]
+
+    def check_sends_and_internals(self, senders: Array, others: Array) -> None:
+        """Check the send steps of the local states `senders`, and the internal steps of the local states `others`."""
+        self.check_new_objects()
+        space = self.space
+        for local in others.tolist():
+            self._check_step(local, None, int(space.locals.internal[local]))
+            if (fault := space.locals.fault[local]) >= 0:  # a restart is no step of the model, but leads to a state
+                space.steps.flags[fault] |= space.locals.flags[space.steps.next[fault]]
+        for local in senders.tolist():
+            process = int(space.pasts.owner[space.locals.past[local]])
+            number = int(space.locals.sent[local] - space.locals.earlier[local]) + 1
+            for choice, dests in enumerate(space.choices[process].tolist()):
+                if dests >= 0 and (space.scenario is None or choice == space.scripted_choice(local)):
+                    message = Message(process + 1, number, space.sets[dests])
+                    self._check_step(local, message, int(space.send_steps.items[space.locals.sends[local] + choice]))
+
+    def check_receipts(self, pairs: Array, results: Array) -> None:
+        """Check the receipts of (local state, packet) pairs; `results` has the first step of each pair."""
+        self.check_new_objects()
+        for (local, packet), step in zip(pairs.tolist(), results.tolist(), strict=True):
+            self._check_step(local, packet, step)
+
+    def _check_step(self, before: int, event: Message | int | None, step: int) -> None:
+        """Check one local step and its alternatives. `event` is the message sent, the number of the packet or signal,
+        or None for an internal step."""
+        space = self.space
+        while step >= 0:
+            after, first = int(space.steps.next[step]), int(space.steps.first[step])
+            flags = int(space.locals.flags[after])
+            for packet in space.local_packets.items[first : first + space.steps.length[step]].tolist():
+                flags |= int(space.packets.flags[packet])
+                if self._signal_checks and not space.packets.event[packet]:
+                    flags |= self._evaluate_signal(packet, after)
+            if self.by_kind["step"] and not space.steps.flags[step] & FAILED:
+                self._checked_steps += 1
+                flags |= self._evaluate("step", *self._step_arguments(before, event, after))
+            space.steps.flags[step] |= flags
+            step = int(space.steps.alternative[step])
+
+    def _state_arguments(self, number: int) -> Arguments:
+        locals_, pasts = self.space.locals, self.space.pasts
+        model, past = int(locals_.model[number]), int(locals_.past[number])
+        process = int(pasts.owner[past]) + 1
+        values: LazyValues = {
+            "model": lambda: self.space.calls.model,
+            "process": lambda: process,
+            "state": lambda: self.space.model.states[model],
+            "past": lambda: self.decoder.decode_past(past),
+        }
+        return values, {"model": 0, "process": process, "state": model, "past": past}
+
+    def _packet_arguments(self, number: int) -> Arguments:
+        packets = self.space.packets
+        copy, past = int(packets.copy[number]), int(self.space.sends.past[packets.event[number]])
+        values: LazyValues = {
+            "model": lambda: self.space.calls.model,
+            "packet": lambda: self.space.model.copies[copy],
+            "past": lambda: self.decoder.decode_past(past),
+        }
+        return values, {"model": 0, "packet": copy, "past": past}
+
+    def _step_arguments(self, before: int, event: Message | int | None, after: int) -> Arguments:
+        values, key = self._state_arguments(after)
+        model = int(self.space.locals.model[before])
+        values["before"] = lambda: self.space.model.states[model]
+        values["after"] = values["state"]
+        if isinstance(event, int):
+            copy = int(self.space.packets.copy[event])
+            values["event"] = lambda: self.space.model.copies[copy]
+            return values, key | {"before": model, "after": key["state"], "event": copy}
+        values["event"] = lambda: event
+        return values, key | {"before": model, "after": key["state"], "event": event}

@@ -1,0 +1,1 @@
+"""Partial-order reduction (docs/internals/reduction.md). Start at `reduced_search`."""

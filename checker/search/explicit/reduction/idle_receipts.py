@@ -1,0 +1,206 @@
+"""Tests the assumption of the partial-order reduction (`reduced_search`): that the receipts it took early are stable.
+
+That search *absorbs* a packet that has no effect: it receives the packet at once, and tries no other moment. This is
+right for an acknowledgement that P has had before and will always ignore. It is wrong for a packet that P ignores now
+but would act on after its next send, since the runs in which it arrives later would be missed.
+
+An *idle* receipt leaves its local state unchanged, and transmits at most one packet, its *reply*. It is *stable* if the
+packet has an idle receipt with the same reply in each local state that the search's steps can lead to from there.
+Such a later state may never meet the packet in a run, so a failure of the model on it is not reported: it only makes
+the receipt unstable, and the next round of the search finds out.
+"""
+
+# mypy: disable-error-code="no-any-return"
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import chain
+from typing import Protocol
+
+import numpy as np
+
+from precede.checker.core.identity import freeze
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.programs import ProgramError
+from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.native.arrays import Int64s
+from precede.checker.support.native.kernels import kernel
+from ..state_space import StateSpace
+from ..states.enabled_actions import UNKNOWN_STEP
+from ..storage.step_tables import MissingSteps
+from ..storage.tables import CRASHED_ID, Array, IntMap, find_slot, pair_key
+from .reduced_tables import ABSORBED, TAKEN, UNSTABLE, ReductionRules, StepUses
+
+NOT_COMPUTED = UNKNOWN_STEP
+NOT_IDLE = -1
+"""In place of a reply: the receipt is not idle."""
+REPLY_BITS = 32
+REPLY_MASK = (1 << REPLY_BITS) - 1
+Receipts = dict[int, set[int]]
+"""For each local state, a set of idle receipts, each as (packet << REPLY_BITS) + reply; the reply 0 means none."""
+
+
+class AbsorbingSearch(Protocol):
+    """What this module needs of a `ReducedSearch`."""
+
+    space: StateSpace
+    watch: LimitMonitor
+    uses: StepUses
+    rules: ReductionRules
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute local steps; return False if interrupted."""
+
+    def reserve_uses(self) -> None:
+        """Give `uses` an entry for each local step."""
+
+
+def find_receipts(space: StateSpace, locals_: Array, packets: Array) -> Array:
+    """Return the first step by which each local state receives its packet; a negative number if it waits.
+
+    A receipt that is not computed yet gives NOT_COMPUTED.
+    """
+    return _look_up(space.known_steps, locals_, packets)
+
+
+def _look_up(table: IntMap, first: Array, second: Array) -> Array:
+    values = np.full(len(first), NOT_COMPUTED, np.int64)
+    look_up_pairs(first.astype(np.int64), second.astype(np.int64), table, values)
+    return values
+
+
+@kernel
+def look_up_pairs(first: Int64s, second: Int64s, table: IntMap, values: Int64s) -> None:
+    """Write into `values` what the map `table` has for each pair of numbers."""
+    for index in range(len(values)):
+        place = find_slot(table.keys, pair_key(first[index], second[index]))
+        if table.keys[place] != np.uint64(0):
+            values[index] = table.values[place]
+
+
+def mark_unstable_receipts(search: AbsorbingSearch) -> bool:
+    """Mark the unstable receipts in `search.uses`, and return whether the finished round has absorbed one.
+
+    The result means nothing if the search has been interrupted meanwhile. Raises ModelError if the step of such a
+    receipt cannot be built; the state space is then useless.
+    """
+    space, uses = search.space, search.uses
+    taken, absorbed = np.flatnonzero(uses.how & TAKEN), np.flatnonzero(uses.how & ABSORBED)
+    if not len(absorbed):
+        return False
+    # The graph of the local states, with the steps that the search has taken as its edges.
+    successors: dict[int, set[int]] = defaultdict(set)
+    predecessors: dict[int, set[int]] = defaultdict(set)
+    for before, after in zip(uses.local[taken].tolist(), uses.after[taken].tolist(), strict=True):
+        successors[before].add(after)
+        predecessors[after].add(before)
+    absorbed_replies = _find_replies(search, uses.local[absorbed], absorbed)
+    receipts = (uses.packet[absorbed].astype(np.int64) << REPLY_BITS) + absorbed_replies
+    newly_idle = _group(uses.local[absorbed], receipts)
+    tested = defaultdict(set, {local: set(receipts_there) for local, receipts_there in newly_idle.items()})
+    unstable: Receipts = defaultdict(set)
+    # Forwards: test each receipt in the states that follow one in which it is idle.
+    while newly_idle and not search.watch.is_interrupted():
+        to_test: Receipts = defaultdict(set)
+        for before, receipts_there in newly_idle.items():
+            for after in successors[before]:
+                to_test[after] |= receipts_there - tested[after]
+                tested[after] |= receipts_there
+        locals_, receipts = _flatten(to_test)
+        is_idle = _compute_replies(search, locals_, receipts >> REPLY_BITS) == receipts & REPLY_MASK
+        is_idle |= space.locals.model[locals_] == CRASHED_ID  # while a crash can follow, only void replies are absorbed
+        newly_idle = _group(locals_[is_idle], receipts[is_idle])
+        for local, receipts_there in _group(locals_[~is_idle], receipts[~is_idle]).items():
+            unstable[local] |= receipts_there
+    # Backwards: a receipt that is not idle in some state is unstable in all tested states that lead there.
+    pending = list(unstable)
+    while pending:
+        after = pending.pop()
+        for before in predecessors[after]:
+            if new := unstable[after] & tested[before] - unstable[before]:
+                unstable[before] |= new
+                pending.append(before)
+    # Mark the steps that are idle with the tested reply: those are the ones that the search would absorb again.
+    locals_, receipts = _flatten(unstable)
+    steps = find_receipts(space, locals_, receipts >> REPLY_BITS)
+    is_assumed = (steps >= 0) & (_find_replies(search, locals_, steps) == receipts & REPLY_MASK)
+    uses.how[steps[is_assumed]] |= UNSTABLE
+    return bool(np.any(uses.how[absorbed] & UNSTABLE))
+
+
+def _group(locals_: Array, receipts: Array) -> Receipts:
+    """Return the receipts of each local state, given two parallel arrays."""
+    grouped: Receipts = defaultdict(set)
+    for local, receipt in zip(locals_.tolist(), receipts.tolist(), strict=True):
+        grouped[local].add(receipt)
+    return grouped
+
+
+def _flatten(grouped: Receipts) -> tuple[Array, Array]:
+    """Undo `_group`: return the local state of each receipt, and the receipts."""
+    locals_ = np.repeat(np.fromiter(grouped, np.int64), np.fromiter(map(len, grouped.values()), np.int64))
+    return locals_, np.fromiter(chain.from_iterable(map(sorted, grouped.values())), np.int64)
+
+
+def _find_replies(search: AbsorbingSearch, locals_: Array, steps: Array) -> Array:
+    """Return the reply of each step that is an idle receipt of its local state, and NOT_IDLE for the others."""
+    # A negative step means that there is none. Step 0 is read in its place, and `steps >= 0` discards the result.
+    search.reserve_uses()
+    table, known = search.space.steps, np.maximum(steps, 0)
+    is_idle = (steps >= 0) & (search.uses.after[known] == locals_) & (table.alternative[known] < 0)
+    is_idle &= (table.length[known] <= 1) & (table.flags[known] & search.rules.bits == 0)
+    replies = np.where(is_idle, 0, NOT_IDLE)
+    has_reply = is_idle & (table.length[known] == 1)
+    replies[has_reply] = search.space.local_packets.items[table.first[known[has_reply]]]
+    return replies
+
+
+def _compute_replies(search: AbsorbingSearch, locals_: Array, packets: Array) -> Array:
+    """Like `_find_replies`, for receipts that may not be computed yet.
+
+    No run need have these receipts. So a call that is not cached is first tried on the side (`_is_harmless`), and its
+    step is built only if it could be idle. Any other receipt counts as NOT_IDLE.
+    """
+    space = search.space
+    models = space.locals.model[locals_]
+    new = np.flatnonzero((find_receipts(space, locals_, packets) == NOT_COMPUTED) & (models != CRASHED_ID))
+    copies = space.packets.copy[packets[new]]
+    is_safe = _look_up(space.receive_cache, models[new], copies) != NOT_COMPUTED
+    calls = list(zip(models[new][~is_safe].tolist(), copies[~is_safe].tolist(), strict=True))
+    executed = _list_marks(space)
+    is_harmless = {
+        call: not search.watch.is_interrupted() and _is_harmless(space, *call, executed) for call in sorted(set(calls))
+    }
+    is_safe[~is_safe] = [is_harmless[call] for call in calls]
+    new = new[is_safe]
+    if len(new):
+        missing = space.new_missing(len(new), 1)
+        missing.pairs[: len(new)], missing.pair_count[0] = np.stack([locals_[new], packets[new]], axis=1), len(new)
+        if not search.compute_missing(missing):
+            return np.full(len(locals_), NOT_IDLE)
+    return _find_replies(search, locals_, find_receipts(space, locals_, packets))
+
+
+def _list_marks(space: StateSpace) -> set[int]:
+    """Return the coverage marks that calls have left so far: they tell which labelled statements have run."""
+    return {place for marks in space.calls.marks for place, mark in enumerate(marks) if mark}
+
+
+def _is_harmless(space: StateSpace, model: int, copy: int, executed: set[int]) -> bool:
+    """Return whether a model state takes a packet without a change, a failure, or a label outside `executed`."""
+    with space.calls.marks_apart():
+        try:
+            steps = space.run_model_receive(model, copy)
+        except ImpureModel:
+            raise
+        except ModelError:
+            return False
+        except ProgramError as error:
+            if error.inputs:
+                error.inputs.unlink()
+            return False
+        if len(steps) != 1 or steps[0].delivered or len(steps[0].packets) > 1 or not _list_marks(space) <= executed:
+            return False
+    before = space.model.states[model]
+    return steps[0].state is before or bool(freeze(steps[0].state) == freeze(before))

@@ -1,0 +1,273 @@
+"""Partial-order reduction: a search that takes idle receipts at once, and defers losses and duplicates.
+
+An *idle* receipt, such as that of a repeated acknowledgement, leaves its process unchanged. If it is *stable*, that is
+idle in all later states of the process too, it commutes with every other step, so one place in the run suffices. The
+search assumes stability, and `idle_receipts` tests it afterwards; if the test fails, another *round* of the search
+treats those receipts as ordinary steps. Every stored state is reachable. docs/internals/reduction.md has the argument.
+
+To *absorb* a packet is to take its idle receipt as part of the step before it; a packet that this receipt transmits is
+its *reply*. A fault is *deferred* if it is taken only where it matters (see `reduced_successors`). A path of the
+reduced graph thus omits steps, and `reduced_paths` puts them back into a counterexample.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import is_global
+from precede.checker.core.result import Schedule
+from precede.checker.support.errors import ImpureModel, ModelError
+from precede.checker.support.stop_reason import Stopped
+from precede.models import Model
+from ..checks.local_checks import DEADLOCK, FAILED, FAILURE, NEEDLESS_DELAY, PROPERTY_BITS
+from ..checks.property_monitors import Properties
+from ..searches.breadth_first import BreadthFirstSearch
+from ..searches.search import Search, ViolationSite, split_bits
+from ..states.state_vectors import FirstViolations, Scratch
+from ..storage.settings import SystemConfig
+from ..storage.step_tables import MissingSteps
+from ..storage.tables import Array, new_hash_index, reserve, reserve_hashed
+from .idle_receipts import find_receipts, mark_unstable_receipts
+from .reduced_cycles import has_fair_component, may_have_cycle
+from .reduced_paths import FullRun, ReducedStep
+from .reduced_successors import expand_reduced, intern_state
+from .reduced_tables import (
+    ABSORBED,
+    NO_EDGES,
+    UNDELIVERED_EDGES,
+    UNSTABLE,
+    Moves,
+    ReducedStates,
+    ReducedTables,
+    ReductionRules,
+    StepEdges,
+    StepUses,
+)
+
+MAX_ROUNDS = 6
+"""After this many rounds with unstable receipts, no receipt is absorbed."""
+TRIAL_STATES = 30_000
+"""The search gives up if it has reduced nothing among this many states: the full search is then faster."""
+SPARE_MISSING_ROWS = 16
+"""Even for one state, the list of missing steps has room for those of so many more, which saves repetitions."""
+NOTHING_REDUCED = Stopped("nothing can be reduced")
+
+
+def allows_reduction(calls: ModelCalls, bounds: Bounds, properties: Properties) -> bool:
+    """Return whether the reduction preserves these properties, and the problem has steps that it may save."""
+    if calls.channel_rule == "rendezvous" or type(calls.model).joint is not Model.joint:
+        return False
+    is_preserved = all(item == "Agreement" or not is_global(item) for item in properties)
+    return is_preserved and (any(bounds.faults) or not calls.model.direct)
+
+
+def defers_faults(system: SystemConfig) -> bool:
+    """Return whether there are faults that the reduced search takes only at some moments."""
+    return system.partial_sends or system.losses > 0 or (system.duplicates > 0 and not system.queued)
+
+
+def count_allowed_replies(system: SystemConfig) -> int:
+    """Return the most packets that an absorbed receipt may transmit. In a queue, their order matters."""
+    return 0 if system.queued else 1
+
+
+class ProbingSearch(BreadthFirstSearch):
+    """A full search whose limit on states applies only once it has met something that the reduction could save."""
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self._limits = self.watch.limits
+        if not defers_faults(self.space.system):
+            self.watch.limits = replace(self._limits, states=None)
+        super().run()
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute the missing local steps, and look for idle receipts among them; return False if interrupted."""
+        if not super().compute_missing(missing):
+            return False
+        if self.watch.limits is not self._limits:
+            table, (locals_, packets) = self.space.steps, missing.pairs[: missing.pair_count[0]].T
+            steps = find_receipts(self.space, locals_, packets)
+            locals_, steps = locals_[steps >= 0], steps[steps >= 0]
+            # An idle receipt is something to save: from now on the limit on states applies.
+            if np.any(
+                (table.next[steps] == locals_) & (table.length[steps] <= count_allowed_replies(self.space.system))
+            ):
+                self.watch.limits = self._limits
+        return True
+
+
+class ReducedSearch(Search):
+    """A breadth-first search of the reduced state graph, on one thread. It does not apply to scenarios.
+
+    `returns` says that a fair cycle with an undelivered message is not ruled out. `watched` is a process whose receipts
+    are never absorbed, or -1; `recorded` says which transitions are kept in `edges`.
+    """
+
+    returns = False
+    watched = -1
+    recorded = NO_EDGES
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self.workers = (self.new_buffers(1),)
+        self.uses = StepUses._make(
+            [np.zeros(0, np.uint8), *(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)]
+        )
+        self._paths: dict[int, list[ReducedStep]] = {}
+        """For each violated bit: the path to the state in which it, or a step from which, is violated."""
+        self._agreement = sum(bit for bit, item in self.monitor.global_monitor.items.items() if item == "Agreement")
+        self._liveness = sum(self.wanted) & (DEADLOCK | self._agreement)  # DEADLOCK is the bit of Delivery
+        self.max_replies = count_allowed_replies(self.space.system)
+        for _ in range(MAX_ROUNDS):
+            if not self._search_round():
+                if self.rules.is_endless[0]:  # replies keep causing replies: absorb only receipts without any
+                    self.max_replies = 0
+                    continue
+                return
+            try:
+                if not mark_unstable_receipts(self):
+                    break
+            except ImpureModel:
+                raise
+            except ModelError:  # on a step that may be in no run: the full search finds out
+                self.watch.reason = NOTHING_REDUCED
+                return
+        else:  # every round was in vain: the last one absorbs nothing
+            self.max_replies = -1
+            if not self._search_round():
+                return
+        if self.watch.is_interrupted():  # the test of stability may be unfinished
+            return
+        # A fair cycle can violate a liveness property too. One more round records the edges.
+        if self._liveness & ~sum(self.violations) and may_have_cycle(self.space, self.uses):
+            self.recorded = self.recorded or UNDELIVERED_EDGES
+            if not self._search_round():
+                return
+            self.returns = has_fair_component(self.space, self.uses, self.edges, self.states)
+            if self.returns and self._agreement:
+                self.monitor.global_monitor.pending.add(self._agreement)
+        self.complete = True
+
+    def _search_round(self) -> bool:
+        """Search the reduced graph from its initial state; return whether all its states were expanded."""
+        counters = np.zeros(1, np.int64), np.zeros(1, np.int64)
+        bits = sum(self.wanted) & ~DEADLOCK | FAILED
+        self.rules = ReductionRules(self.max_replies, self.watched, bits, self._agreement, self.recorded, *counters)
+        self.uses.how[:] &= UNSTABLE  # of earlier rounds, keep only which receipts must not be absorbed
+        self.edges = StepEdges._make([*(np.zeros(0, np.int32) for _ in range(3)), np.zeros(1, np.int64)])
+        parent, action, cut = (np.zeros(1, np.int32) for _ in range(3))
+        self.stored = ReducedStates(
+            self.initial[None].copy(), parent, action, cut, np.zeros(1, np.uint64),
+            new_hash_index(1), np.zeros(1, np.int64),
+        )  # fmt: skip
+        intern_state(self.stored, -1, -1, 0)
+        # The store is also the queue: `position` is the next state to expand, and its level ends at `level_end`.
+        self.states, self.depth, position, level_end = 1, 0, 0, 1
+        while position < self.stored.size[0]:
+            if position == level_end:
+                self.depth, level_end = self.depth + 1, int(self.stored.size[0])
+            end = min(position + self.block_size(self.states), level_end)
+            if not self._expand_block(np.arange(position, end, dtype=np.int32)) or self.is_decided:
+                return False
+            if self.watch.must_stop(self.states, self.transitions, self.states - end, self.depth):
+                return False
+            if position < TRIAL_STATES <= end and not self.recorded and not self._has_reduced():
+                self.watch.reason = NOTHING_REDUCED
+                return False
+            position = end
+        return True
+
+    def _has_reduced(self) -> bool:
+        return defers_faults(self.space.system) or bool(np.any(self.uses.how & ABSORBED))
+
+    def _expand_block(self, waiting: Array) -> bool:
+        """Expand these states, and compute the local steps that they need. Return False if that was stopped."""
+        space = self.space
+        while len(waiting):
+            most_successors = self.max_successors + space.max_packets * space.model.max_alternatives
+            # Any step may be cut short in many ways. Few are, so the kernel gets room for one such state only.
+            worst_case = most_successors << space.model.max_transmitted if space.system.partial_sends else 0
+            usual = len(waiting) * most_successors
+            self.stored = reserve_hashed(self.stored, usual + worst_case + 1)
+            reserve(self.edges, usual + worst_case if self.recorded else 0)
+            last_start, last_edge = int(self.stored.size[0]) + usual, int(self.edges.size[0]) + usual
+            self.reserve_uses()
+            # The receipts of successors are missing too. What does not fit is listed when the state is expanded again.
+            missing = space.new_missing(len(waiting) + SPARE_MISSING_ROWS, most_successors)
+            found = FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS)))
+            scratch = Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_))
+            moves = Moves._make([*np.zeros((len(Moves._fields) - 1, most_successors), np.int64), np.zeros(1, np.int64)])
+            spare_others = usual if space.system.partial_sends else 0  # for the crashes within steps
+            missing = missing._replace(others=np.zeros(len(missing.others) + spare_others, np.int32))
+            tables = ReducedTables(
+                self.rules, self.stored, self.edges, self.uses, missing, found, scratch, moves, last_start, last_edge,
+                spare_others,
+            )  # fmt: skip
+            expand_reduced(space.kernel_tables, tables, waiting)
+            self.states, self.transitions = int(self.stored.size[0]), int(self.rules.transitions[0])
+            self._collect_paths(found)
+            waiting = missing.rows[: missing.row_count[0]]
+            if self.rules.is_endless[0] or (len(waiting) and not self.compute_missing(missing)):
+                return False
+        return True
+
+    def reserve_uses(self) -> None:
+        """Give `uses` an entry for each local step."""
+        new = slice(int(self.uses.size[0]), int(self.space.steps.size[0]))
+        self.uses.size[0] = new.stop
+        reserve(self.uses, 1)
+        self.uses.after[new] = self.space.settle(self.space.steps.next[new].copy())
+
+    def multiplicities(self, table: str) -> Array:
+        """Leave out the local states that remember their last packets: only counterexamples have reached those."""
+        reached = super().multiplicities(table).copy()
+        if table == "locals":
+            numbers = np.flatnonzero(reached).astype(np.int32)
+            reached[numbers[self.space.settle(numbers) != numbers]] = 0
+        return reached
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit."""
+        super().widen(length)
+        rows = np.zeros((len(self.stored.row), len(self.initial)), np.int32)
+        rows[: self.states, : self.stored.row.shape[1]] = self.stored.row[: self.states]
+        self.stored = self.stored._replace(row=rows)
+
+    def _collect_paths(self, found: FirstViolations) -> None:
+        """Keep the path to each new violation."""
+        stored = self.stored
+        for bit in split_bits(int(found.mask[0]) & (sum(self.wanted) | FAILURE) & ~sum(self.violations)):
+            number, last = (int(column[bit.bit_length() - 1]) for column in (found.row, found.action))
+            path = []
+            while number > 0:
+                packets = self.decoder.packet_numbers(stored.row[number])
+                path.append(ReducedStep(int(stored.action[number]), int(stored.cut[number]), Counter(packets)))
+                number = int(stored.parent[number])
+            self._paths[bit] = path[::-1]
+            # State numbers last for one round only, so the site names the path instead, by its negated bit.
+            self.record_violation(bit, ViolationSite(len(path), -bit, last))
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, with its absorbed receipts and deferred faults, and its last two states."""
+        if hit.row == 0:  # the initial state
+            return self.replay_actions([])
+        bit, run = -hit.row, FullRun(self)
+        for step in self._paths[bit]:
+            run.take_reduced(step.action, step.cut)
+            # The search sees a needless delay only after absorbing, but the run ends as soon as it has one.
+            while not (bit == NEEDLESS_DELAY and self._has_needless_delay(run.row)) and run.absorb_one(step.packets):
+                pass
+        if hit.action >= 0:
+            run.take_reduced(hit.action)
+        if bit & self._liveness:
+            run.lose_receivable_packets()
+        return self.replay_actions(run.actions)
+
+    def _has_needless_delay(self, row: Array) -> bool:
+        return bool(self._expand_on_demand(row[None]).found.mask[0] & NEEDLESS_DELAY)

@@ -1,0 +1,1 @@
+"""The orders in which global states are explored, and the search for fair cycles. `search` has their base class."""

@@ -1,0 +1,315 @@
+"""Breadth-first search, level by level, on all threads.
+
+If every step adds an event to a causal past, all runs to a state have the same length: the state graph is *graded*.
+Duplicates then occur only within a level, so only two levels stay in memory. For older states the search stores just
+the parent and the action, to rebuild counterexamples. With signals, buffers or faults it stores all states.
+
+One bit of a state's hash assigns it to one of two halves of its level. The threads expand a block of states (`blocks`),
+and insert its successors into the halves (`visited`) while the main thread computes the local steps that were missing.
+
+A state with missing steps waits. In a small level it is expanded again at once. In a large one, the worker processes
+call the model for it while the threads expand the next block, and it joins the block after that.
+
+A *local step* is one process's reaction to a send or a packet. An *action* is the number of a transition.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Generator
+from contextlib import closing
+from functools import partial
+from math import ceil
+
+import numpy as np
+
+from precede.checker.core.result import Schedule
+from precede.checker.support.thread_pool import Phase
+from ..calls.parallel_calls import CallBatch
+from ..states.successors import ThreadBuffers
+from ..states.visited import (
+    StoreRecycler,
+    SuccessorParts,
+    claim_slots,
+    half_of,
+    reserve_index,
+    reserve_rows,
+    store_claimed,
+    widen_rows,
+)
+from ..storage.step_tables import MissingSteps
+from ..storage.tables import Array, StateStore
+from .blocks import BlockBuffers, BlockSearch, concatenate_missing, list_waiting
+from .search import CycleFinder, ViolationSite
+
+MAX_EXPECTED_GROWTH = 3
+"""A level is expected to grow like the one before, but by this factor at most: only the first levels grow faster."""
+
+
+class Insertion:
+    """Inserts the successors in `buffers` into the two `halves` of a level, each with `shards` tasks at a time.
+
+    A *shard* is a range of a half's hash index that only one task writes, so no locks are needed. Each task first
+    *claims* slots for the new states of its shard. One extra shard then takes the successors that were *deferred*,
+    because their probing ran past the end of a shard. Last, the claimed states are copied into the half; see `visited`.
+    """
+
+    def __init__(self, halves: list[StateStore], buffers: BlockBuffers, parts: int, shards: int) -> None:
+        self._halves, self._buffers, self._shards = halves, buffers, shards
+        self._starts, self._sizes = buffers.starts[:parts], buffers.sizes[:parts]
+        self.successors = int(self._sizes.sum())
+        self._counts = np.zeros((2, shards + 1, parts), np.int64)
+        """For each half, shard and part of the block: the number of new states."""
+        self._deferred = np.zeros((2, shards + 1), np.int64)
+
+    def list_phases(self) -> list[Phase]:
+        """Return the phases, which run one after another; the tasks of one phase may run at the same time.
+
+        The states count as stored when the last has run.
+        """
+        shards = [(half, shard) for shard in range(self._shards) for half in (0, 1)]
+        return [
+            [self._reserve_rows],
+            [partial(self._reserve_index, half) for half in (0, 1)],
+            [partial(self._claim, *shard) for shard in shards],
+            [partial(self._claim, half, self._shards) for half in (0, 1) if self._shards > 1],
+            [partial(self._store, *shard) for shard in shards],
+            [self._update_sizes],
+        ]
+
+    def _reserve_rows(self) -> None:
+        for half in (0, 1):  # one after the other, since a half that moves takes its memory twice
+            self._halves[half] = reserve_rows(self._halves[half], self.successors)
+
+    def _reserve_index(self, half: int) -> None:
+        self._halves[half] = reserve_index(self._halves[half], self.successors)
+
+    def _claim(self, half: int, shard: int) -> None:
+        if shard < self._shards or self._deferred[half].any():
+            self._deferred[half, shard] = claim_slots(
+                self._halves[half], self._select_parts(half), half, shard, self._shards, self._counts[half]
+            )
+
+    def _store(self, half: int, task: int) -> None:
+        """Store the new states of one range of parts. They are numbered after those of all earlier parts."""
+        begin, end = (len(self._sizes) * cut // self._shards for cut in (task, task + 1))
+        rows = self._halves[half]
+        first = int(rows.size[0] + self._counts[half, :, :begin].sum())
+        store_claimed(rows, self._select_parts(half, begin, end), first)
+
+    def _select_parts(self, half: int, begin: int = 0, end: int | None = None) -> SuccessorParts:
+        """Return the parts from `begin` to `end - 1`, with scratch space for one task."""
+        buffers, scratch = self._buffers, np.empty(self._sizes.max(), np.int32)
+        starts, sizes = self._starts[begin:end], self._sizes[begin:end]
+        return SuccessorParts(buffers.successors, starts, sizes, buffers.claims[half], scratch)
+
+    def _update_sizes(self) -> None:
+        for rows, counts in zip(self._halves, self._counts, strict=True):
+            rows.size[0] += counts.sum()
+
+
+class BreadthFirstSearch(BlockSearch):
+    """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h.
+
+    `level` holds the halves being expanded and `next_level` those being filled. If the state graph is not graded they
+    are the same: all states stay, and the current level starts at the indices `begin`.
+    """
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        for _ in self.levels():
+            pass
+
+    def levels(self) -> Generator[list[Array], None, None]:
+        """Yield the state vectors of each level, in two halves, until the search ends or is stopped.
+
+        Later levels overwrite the arrays.
+        """
+        self.parents: list[list[tuple[Array, Array]]] = []
+        """In a graded search, for each depth and half: the parent of each state, and the action that led to it."""
+        self.begin = [0, 0]
+        self._recyclers = StoreRecycler(), StoreRecycler()
+        self.level = [self.new_store(0), self.new_store(0)]
+        self.level[self.initial_half()] = self.new_initial_store()
+        with closing(self.threads):
+            while True:
+                self._archive_parents()
+                yield [half.row[begin : half.size[0]] for half, begin in zip(self.level, self.begin, strict=True)]
+                if self.is_decided:
+                    return
+                numbers = self._frontier()
+                ends = [int(half.size[0]) for half in self.level]
+                finished = False
+                try:
+                    finished = self._expand_level(numbers)
+                finally:
+                    if not finished and count_states(self.next_level) > (0 if self.space.graded else sum(ends)):
+                        self.depth += 1  # the next level was begun
+                if not finished:
+                    return
+                if self.space.graded:
+                    for recycler, half in zip(self._recyclers, self.level, strict=True):
+                        recycler.release(row=half.row)
+                    self.level = self.next_level
+                else:
+                    self.begin = ends
+                if count_states(self.level) == sum(self.begin):
+                    self.complete = True
+                    return
+                self.depth += 1
+
+    def initial_half(self) -> int:
+        """Return the half to which the initial state belongs."""
+        return int(half_of(self.initial, self.space.system.head))
+
+    def _frontier(self) -> Array:
+        """Return the numbers of the states of the current level."""
+        indices = (np.arange(self.begin[h], self.level[h].size[0], dtype=np.int32) for h in (0, 1))
+        return np.concatenate([2 * own + half for half, own in enumerate(indices)])
+
+    def _archive_parents(self) -> None:
+        """In a graded search, move the level's parents and actions to `parents`, and release its hash table."""
+        if not self.space.graded:
+            return
+        nothing = np.zeros(0, np.int32)
+        parents = []
+        for number, half in enumerate(self.level):
+            size = int(half.size[0])
+            parents.append((half.parent[:size].copy(), half.action[:size].copy()))
+            self._recyclers[number].release(parent=half.parent, action=half.action, table=half.table)
+            self.level[number] = half._replace(parent=nothing, action=nothing, table=np.zeros(0, np.uint64))
+        self.parents.append(parents)
+
+    def _expand_level(self, numbers: Array) -> bool:
+        """Fill the next level; return False if the search was stopped."""
+        if self.space.graded:
+            self.next_level = [self._allocate_half(len(numbers), recycler) for recycler in self._recyclers]
+        else:
+            self.next_level = self.level
+        self._states_before = self.states if self.space.graded else 0
+        if self.is_large(len(numbers)):
+            numbers.sort(kind="stable")  # states that were found together need the same table entries
+            return self._expand_large_level(numbers)
+        while len(block := numbers[: self.block_size(self.states)]):
+            if not self._expand_block(block):
+                return False
+            if self.monitor.global_monitor.items:
+                self._check_block(block)
+            numbers = numbers[len(block) :]
+            if self._must_stop(len(numbers)):
+                return False
+        return True
+
+    def _expand_large_level(self, numbers: Array) -> bool:
+        """Like `_expand_level`, but compute the missing steps of each block while the next is stored."""
+        level, waiting = len(numbers), numbers[:0]
+        # For each block whose model calls are under way: its missing steps, and its batches of receipts and of sends.
+        requests: deque[tuple[MissingSteps, tuple[CallBatch, CallBatch]]] = deque()
+
+        def complete_oldest() -> bool:
+            """Build the steps of the oldest request, so that its states can be expanded; False if interrupted."""
+            nonlocal waiting
+            missing, batches = requests.popleft()
+            waiting = np.concatenate([waiting, missing.rows])
+            return self.space.finish_calls(batches, self.watch.is_interrupted) and self.compute_missing(missing)
+
+        def request(parts: list[ThreadBuffers]) -> bool:
+            """Let the workers begin this block's calls, and complete the older request; False if interrupted."""
+            missing, has_older = concatenate_missing([part.missing for part in parts]), bool(requests)
+            if len(missing.rows):
+                requests.append((missing, self.space.begin_calls(missing)))
+            return not has_older or complete_oldest()
+
+        while len(numbers) or len(waiting) or requests:
+            size = self.block_size(self.states, level)
+            fresh = max(0, size - len(waiting))
+            block = np.concatenate([waiting[:size], numbers[:fresh]])
+            waiting, numbers = waiting[size:], numbers[fresh:]
+            parts = self.expand_parts(self.level[0].row, self.level[1].row, block)
+            if not self._store_block(parts, partial(request, parts), [missing for missing, _ in requests]):
+                return False
+            if self._must_stop(len(numbers) + len(waiting)):
+                if requests:  # until then, the cache of calls would show them as refused
+                    complete_oldest()
+                return False
+        return True
+
+    def _must_stop(self, left: int) -> bool:
+        """Report progress, with `left` states of the level not yet expanded; return whether the search is over."""
+        frontier = left + self.states - self._states_before
+        return self.watch.must_stop(self.states, self.transitions, frontier, self.depth) or self.is_decided
+
+    def _allocate_half(self, rows: int, recycler: StoreRecycler) -> StateStore:
+        """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
+        previous_size = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
+        estimate = int(rows * min(rows / previous_size, MAX_EXPECTED_GROWTH)) // 2
+        # The index is made for less than the estimate: all of it takes memory, while unused rows take none. The rows
+        # also have room for the successors of one block, which are reserved before their duplicates are known.
+        spare = estimate // 4 + min(rows, self.block_size(0, rows)) * 4
+        return recycler.new_store(estimate * 3 // 4, spare, len(self.initial))
+
+    def _check_block(self, numbers: Array) -> None:
+        """Check the global properties on these states of the level."""
+        halves = [numbers[numbers & 1 == half] for half in (0, 1)]
+        rows = np.concatenate([half.row[own >> 1] for half, own in zip(self.level, halves, strict=True)])
+        self.check_global(rows, lambda place: ViolationSite(self.depth, int(np.concatenate(halves)[place]), -1))
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit."""
+        super().widen(length)
+        length = len(self.initial)
+        for halves in (self.level, self.next_level) if self.space.graded else (self.level,):
+            for number in (0, 1):
+                halves[number] = widen_rows(halves[number], length)
+
+    def _expand_block(self, numbers: Array) -> bool:
+        """Expand the states with these numbers into the next level; return False if interrupted."""
+        while len(numbers):
+            parts = self.expand_parts(self.level[0].row, self.level[1].row, numbers)
+            lists = [part.missing for part in parts if part.missing.row_count[0]]
+            if not self._store_block(parts, partial(self.compute_all, lists), lists):
+                return False
+            numbers = list_waiting(parts)
+        return True
+
+    def _store_block(self, parts: list[ThreadBuffers], compute: Callable[[], bool], lists: list[MissingSteps]) -> bool:
+        """Add the successors and violations in `parts` to the search; the rest is as in `store_and_compute`."""
+        for part in parts:
+            self.collect_violations(part.found, lambda _: self.depth)
+        shards = ceil(min(self.threads.count, len(parts)) / 2)  # for each half, so that every thread gets one
+        insertion = Insertion(self.next_level, self.buffers, len(parts), shards)
+        self.transitions += insertion.successors
+        try:
+            return self.store_and_compute(insertion.list_phases(), compute, lists)
+        finally:
+            self.states = self._states_before + count_states(self.next_level)
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        return self.replay_actions(self.actions_to(hit.row, hit.depth) + ([hit.action] if hit.action >= 0 else []))
+
+    def actions_to(self, number: int, depth: int) -> list[int]:
+        """Return the actions that lead to state `number` of the level at this depth."""
+        actions: list[int] = []
+        if depth == 0:
+            return actions
+        if self.space.graded:
+            for halves in reversed(self.parents[1 : depth + 1]):
+                parents, actions_from_parents = halves[number & 1]
+                actions.append(int(actions_from_parents[number >> 1]))
+                number = int(parents[number >> 1])
+        else:
+            while (parent := int(self.level[number & 1].parent[number >> 1])) >= 0:
+                actions.append(int(self.level[number & 1].action[number >> 1]))
+                number = parent
+        return actions[::-1]
+
+    def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
+        found = None if self.space.graded else find(self, self.level, True)
+        return found and (self.actions_to(found.start, -1), found.actions)
+
+
+def count_states(level: list[StateStore]) -> int:
+    """Return the number of states in both halves of a level."""
+    return int(level[0].size[0] + level[1].size[0])

@@ -1,0 +1,87 @@
+"""Depth-first search that stores every visited state.
+
+It reaches complete runs early, which helps when a bound is too large. Its counterexamples need not be shortest.
+
+A *state vector* is a global state as integers, and an *action* is the number of a transition.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.result import Schedule
+from ..states.visited import DepthFirstStack, expand_depth_first, reserve_index, reserve_rows, widen_rows
+from ..storage.tables import Array
+from .search import CycleFinder, Search, ViolationSite
+
+BLOCK_SIZE = 256
+"""The number of states expanded between two checks of the limits."""
+
+
+class DepthFirstSearch(Search):
+    """A search that stores all state vectors (`rows`), and rebuilds a counterexample from their parents."""
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self.workers = (self.new_buffers(1),)
+        self.rows = self.new_initial_store()
+        self.depths = np.zeros(0, np.int32)
+        numbers, size = np.zeros(1, np.int64), np.ones(1, np.int64)  # the initial state has the number 0
+        stack = DepthFirstStack(numbers, size, self.depths, np.zeros(1, np.int64), np.zeros(1, np.int64))
+        checked = 0
+        while stack.size[0] > 0:
+            budget = self._expansion_budget()
+            max_new = budget * self.max_successors
+            worker = self.workers[0]
+            self.reset_buffers(worker, 1)
+            self.rows = reserve_index(reserve_rows(self.rows, max_new), max_new)
+            self.depths.resize(len(self.rows.row), refcheck=False)
+            if len(stack.numbers) < stack.size[0] + max_new:
+                stack.numbers.resize(2 * int(stack.size[0] + max_new), refcheck=False)
+            expand_depth_first(self.space.kernel_tables, worker, self.rows, stack, budget)
+            self.transitions = int(stack.transitions[0])
+            self.states = int(self.rows.size[0])
+            self.depth = int(stack.max_depth[0])
+            self.collect_violations(worker.found, lambda row: int(self.depths[row]))
+            if worker.missing.row_count[0] and not self.compute_missing(worker.missing):
+                return
+            self._check_from(checked)
+            checked = self.states
+            if self.is_decided:
+                return
+            if self.watch.must_stop(self.states, self.transitions, int(stack.size[0]), self.depth):
+                return
+        self.complete = True
+
+    def _check_from(self, first: int) -> None:
+        """Check the global properties on the states from number `first` on."""
+        rows = self.rows.row[first : self.states]
+        self.check_global(rows, lambda place: ViolationSite(int(self.depths[first + place]), first + place, -1))
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit."""
+        super().widen(length)
+        self.rows = widen_rows(self.rows, len(self.initial))
+
+    def _expansion_budget(self) -> int:
+        if self.watch.limits.states is None:
+            return BLOCK_SIZE
+        return max(1, min(BLOCK_SIZE, (self.watch.limits.states - self.states) // self.max_successors))
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        return self.replay_actions(self._actions_to(hit.row) + ([hit.action] if hit.action >= 0 else []))
+
+    def _actions_to(self, number: int) -> list[int]:
+        actions = []
+        while self.rows.parent[number] >= 0:
+            actions.append(int(self.rows.action[number]))
+            number = int(self.rows.parent[number])
+        return actions[::-1]
+
+    def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
+        if self.space.graded:
+            return None
+        found = find(self, [self.rows, self.new_store(0)], False)
+        return found and (self._actions_to(found.start >> 1), found.actions)

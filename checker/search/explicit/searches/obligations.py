@@ -1,0 +1,58 @@
+"""Kernels that say which obligation of weak fairness a transition fulfils.
+
+An *obligation* (`duty`) that stays enabled must be taken in the end. Each is one integer:
+
+- the receipt of a packet is the packet's number, which is positive;
+- the internal steps of one process, the joint steps of all, and the sends that a scenario prescribes to one process are
+  negative, and derived from their place (see `actions`);
+- faults, optional steps and other sends are NO_DUTY: a fair run need never take them.
+"""
+
+# mypy: disable-error-code="no-any-return"
+
+from __future__ import annotations
+
+from precede.checker.support.native.arrays import Int32s
+from precede.checker.support.native.kernels import inlined, kernel
+from ..states.actions import MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
+from ..steps.protocol_tables import OPTIONAL
+from ..storage.tables import SpaceTables
+
+NO_DUTY = 0
+
+
+@inlined
+def duty_at(place: int) -> int:
+    """Return the obligation to take some alternative at the place of an internal or joint step."""
+    return -1 - place
+
+
+@inlined
+def scripted_send_duty(process: int, width: int) -> int:
+    """Return the obligation of a process to make its next send. It is the same for all its destination sets."""
+    return duty_at(process * width)
+
+
+@kernel
+def obligation_of(space: SpaceTables, row: Int32s, action: int) -> int:
+    """Return the obligation that an action of the state `row` fulfils."""
+    system, places = space.system, space.system.places
+    place, alternative = action // MAX_ALTERNATIVES, action % MAX_ALTERNATIVES
+    if place < places.internal:
+        is_scripted = len(space.script.on) > 0
+        return scripted_send_duty(place // system.width, system.width) if is_scripted else NO_DUTY
+    if place < places.joint:
+        step = space.locals.internal[row[place - places.internal]] + alternative
+        return NO_DUTY if space.steps.flags[step] & OPTIONAL else duty_at(place)
+    if place == places.joint:
+        return duty_at(place)
+    if place >= places.packet and (place - places.packet) % PLACES_PER_PACKET == RECEIPT:
+        return row[system.head + (place - places.packet) // PLACES_PER_PACKET]
+    return NO_DUTY
+
+
+@kernel
+def list_obligations(space: SpaceTables, rows: Int32s, sources: Int32s, actions: Int32s, duties: Int32s) -> None:
+    """Write into `duties` the obligation of each action, whose state is the one of `rows` that `sources` gives."""
+    for index in range(len(actions)):
+        duties[index] = obligation_of(space, rows[sources[index]], actions[index])

@@ -1,0 +1,88 @@
+"""Random walks from the initial state, with each transition equally likely. Finding no violation proves nothing.
+
+The walk keeps only its current *state vector*, a global state as integers, and the transitions that led to it.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.result import Schedule
+from precede.checker.support.stop_reason import Stopped
+from ..states.successors import RandomWalk, walk_at_random
+from ..storage.tables import Array
+from .search import Search, ViolationSite, pad_states, split_bits
+
+STEPS_PER_BATCH = 256
+"""Steps between two checks of the limits."""
+
+MAX_WALK_LENGTH = 1000
+"""If runs can go on for ever, a walk is cut off after this many steps."""
+
+
+class RandomWalks(Search):
+    """Takes `walks` walks, chosen by `seed`. It stores no states, so it cannot count them."""
+
+    walks = 10_000
+    seed = 0
+
+    def run(self) -> None:
+        """Walk until all walks are taken, a limit is reached or every property is decided."""
+        longest = self.space.bounds.sends + self.space.max_packets + 1 if self.space.graded else MAX_WALK_LENGTH
+        self.path = np.zeros(longest, np.int64)
+        self.length = np.zeros(1, np.int64)
+        self.random = np.array([seed_generator(self.seed)], np.uint64)
+        self.row = self.initial.copy()
+        self.workers = (self.new_buffers(1),)
+        self.paths: dict[int, list[int]] = {}
+        walk_count = 0
+        while walk_count < self.walks and not self.is_decided:
+            if self._continue_walk():
+                walk_count += 1
+                self.depth = max(self.depth, int(self.length[0]))
+                self.length[0] = 0
+                self.row[:] = self.initial
+            if self.watch.must_stop(0, self.transitions, 0, self.depth):
+                return
+        self.watch.reason = Stopped(f"all {walk_count:,} random walks are taken: evidence, not proof")
+
+    def _continue_walk(self) -> bool:
+        """Continue the walk; return whether it has ended."""
+        self.check_global(self.row[None], lambda _: ViolationSite(int(self.length[0]), 0, -1))
+        budget = 1 if self.monitor.global_monitor.items else STEPS_PER_BATCH
+        worker = self.workers[0]
+        self.reset_buffers(worker, 1)
+        old_length, found = int(self.length[0]), worker.found
+        walk = RandomWalk(self.row, self.path, self.length, self.random)
+        ended = walk_at_random(self.space.kernel_tables, worker, walk, budget)
+        self.transitions += int(self.length[0]) - old_length
+        for bit in split_bits(int(found.mask[0])):
+            if bit not in self.violations:
+                site = ViolationSite(int(self.length[0]), 0, int(found.action[bit.bit_length() - 1]))
+                self.depth = max(self.depth, site.steps)
+                self.record_violation(bit, site)
+        if worker.missing.row_count[0]:
+            self.compute_missing(worker.missing)
+        return ended
+
+    def record_violation(self, bit: int, site: ViolationSite) -> None:
+        """Also keep the walk that has led to the violation."""
+        if site.steps:
+            self.paths[bit] = self.path[: site.depth].tolist()
+        super().record_violation(bit, site)
+
+    def widen(self, length: int) -> None:
+        """Lengthen the state vector to hold more packets in transit."""
+        super().widen(length)
+        self.row = pad_states(self.row, len(self.initial))
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        bit = next(bit for bit, own in self.violations.items() if own is hit)
+        actions = self.paths.get(bit, []) + ([hit.action] if hit.action >= 0 else [])
+        return self.replay_actions(actions)
+
+
+def seed_generator(seed: int) -> int:
+    """Return a state for the random generator that is never 0 and differs for every seed."""
+    return (seed * 0x9E3779B97F4A7C15 + 0x2545F4914F6CDD1D) % 2**64 or 1

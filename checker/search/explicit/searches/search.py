@@ -1,0 +1,388 @@
+"""The base class of all explicit-state searches: buffers, first violations, and computing missing local steps.
+
+A `row` is a state vector (see `state_vectors`), and an *action* is a transition's number (see `actions`). Kernels
+(compiled functions) expand states from cached *local steps*, the reactions of single processes. If a step is not
+cached, the search calls the Python model and expands the state again. A *scenario* (`script`) prescribes the sends.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import NamedTuple, Self
+
+import numpy as np
+
+from precede.checker.core.limits import Aborted, LimitMonitor
+from precede.checker.core.properties import LIVENESS
+from precede.checker.core.result import Schedule
+from precede.checker.search.failures import replay_failure
+from precede.checker.support.errors import ModelError
+from precede.checker.support.stop_reason import OUT_OF_MEMORY
+from ..checks.local_checks import FAILED, FAILURE, PROPERTY_BITS
+from ..checks.property_monitors import Properties, PropertyMonitor
+from ..decoding import Decoder
+from ..state_space import StateSpace
+from ..states.actions import MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
+from ..states.enabled_actions import RENDEZVOUS
+from ..states.state_vectors import FirstViolations, Scratch, Successors
+from ..states.successors import TOO_MANY_ALTERNATIVES, ThreadBuffers, expand_states
+from ..states.visited import new_index, rehash_states
+from ..storage.step_tables import MissingSteps
+from ..storage.tables import CRASHED_ID, Array, StateStore, reserve
+from .obligations import NO_DUTY, list_obligations
+
+BLOCK_SIZE = 8192
+"""The number of states expanded before the search checks its limits and computes missing local steps."""
+BLOCK_SUCCESSORS, GROWN_BLOCK_SUCCESSORS = 200_000, 1_000_000
+"""The most successors that the states of a block could have, which bounds the size of the buffers: at the start, and
+after the model has shown more alternatives."""
+WIDENING_MARGIN = 8
+"""State vectors are lengthened by this many entries more than needed, since each widening copies all states."""
+MAX_IN_TRANSIT = 500
+"""The most packets that one state may have in transit."""
+
+
+class Lasso(NamedTuple):
+    """The number of a state, and the actions of a fair cycle through it."""
+
+    start: int
+    actions: list[int]
+
+
+class ProgressSteps(NamedTuple):
+    """Transitions that fairness forces. Each array has one entry for each."""
+
+    source: Array  # the index of its state among those that were expanded
+    action: Array
+    after: Array  # the state vector to which it leads
+    duty: Array  # see `obligations`
+
+
+CycleFinder = Callable[["Search", list[StateStore], bool], Lasso | None]
+"""A function like `fair_cycles.find_lasso`."""
+
+
+class ViolationSite(NamedTuple):
+    """The first violation of a property bit: `action` from state `row` at `depth`, or (action -1) that state."""
+
+    depth: int
+    row: int
+    action: int
+
+    @property
+    def steps(self) -> int:
+        """The length of the run to the violation."""
+        return self.depth + 1 if self.action >= 0 else self.depth
+
+
+class Search:
+    """One search of a state space. `wanted` has a bit mask for each property; the search stops if all are violated.
+
+    `decoder` turns numbers into Python values, `monitor` evaluates properties in Python, and `watch` enforces the
+    limits. `violations` maps each violated bit to its first occurrence. Subclasses choose the order of the search.
+
+    An exception of the model or of a property is stored with its step. The search raises it when it takes that step.
+    """
+
+    def __init__(
+        self, space: StateSpace, decoder: Decoder, monitor: PropertyMonitor, watch: LimitMonitor, wanted: list[int]
+    ) -> None:
+        self.space = space
+        self.decoder = decoder
+        self.monitor = monitor
+        self.watch = watch
+        self.wanted = wanted
+        space.model.defers_failures = True
+        self.initial = space.initial_state()
+        self.violations: dict[int, ViolationSite] = {}
+        self.states = 1
+        self.transitions = 0
+        self.depth = 0
+        self.complete = False
+        self.workers: tuple[ThreadBuffers, ...] = ()
+        self.block = max(1, min(BLOCK_SIZE, BLOCK_SUCCESSORS // self.max_successors))
+
+    @classmethod
+    def over(cls, space: StateSpace, watch: LimitMonitor, properties: Properties = (), *wanted: int) -> Self:
+        """Return a search of `space` that checks `properties`, and stops once all `wanted` bit masks are violated."""
+        decoder = Decoder(space)
+        return cls(space, decoder, PropertyMonitor(decoder, properties), watch, list(wanted))
+
+    def check_initial_state(self) -> None:
+        """Record the violations in the initial state. Call this before `run`."""
+        if self.monitor.active:
+            self.monitor.check_new_objects()
+        flags = int(np.bitwise_or.reduce(self.space.locals.flags[self.initial[: self.space.processes]]))
+        for bit in split_bits(flags):
+            self.record_violation(bit, ViolationSite(0, 0, -1))
+
+    def record_violation(self, bit: int, site: ViolationSite) -> None:
+        """Keep the first violation of a bit. For FAILURE, raise the ModelError or PropertyError, with the run to it."""
+        self.violations[bit] = site
+        if bit == FAILURE:
+            space, properties = self.space, tuple(self.monitor.by_name.values())
+            schedule = self.trace_to(site)[0] if site.steps else ()
+            raise replay_failure(space.calls, space.bounds, space.scenario, properties, schedule, space.model.failure)
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        raise NotImplementedError
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        raise NotImplementedError
+
+    @property
+    def orbits(self) -> int | None:
+        """The number of states stored under symmetry reduction; None without it."""
+        return None
+
+    @property
+    def omission(self) -> float | None:
+        """An upper bound on the probability that a fingerprint collision hid a state; None without fingerprints."""
+        return None
+
+    def multiplicities(self, table: str) -> Array:
+        """Return how often each entry of the table `locals` or `packets` counts: 1 if it was reached, else 0."""
+        objects = getattr(self.space, table)
+        reached: Array = objects.reached[: objects.size[0]]
+        return reached
+
+    def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
+        return None
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether there are requested properties and each has been violated."""
+        return bool(self.wanted) and all(any(bit & bits for bit in self.violations) for bits in self.wanted)
+
+    @property
+    def max_successors(self) -> int:
+        """An upper bound on the number of successors of a state."""
+        space = self.space
+        # Each place (see `actions`) gives at most one successor for each of the model's alternatives.
+        places = space.system.places.packet + PLACES_PER_PACKET * space.max_packets
+        if space.graded:  # only sends, internal steps and receipts
+            places = space.system.places.joint + space.max_packets
+        alternatives = space.model.max_alternatives
+        if space.system.channel == RENDEZVOUS:
+            # A send is combined with one alternative of each of its receipts.
+            combinations: int = min(MAX_ALTERNATIVES, alternatives ** (1 + space.model.max_transmitted))
+            return places * alternatives + int(space.choices.size) * (combinations - alternatives) + 1
+        # A crash may cut off any subset of the packets that its process has just transmitted.
+        cuts = space.processes * (2**space.model.max_transmitted - 1) if space.system.partial_sends else 0
+        return places * alternatives + cuts + 1
+
+    def block_size(self, stored: int) -> int:
+        """Return how many states to expand at once: fewer near the limit on states, to limit the overshoot."""
+        system = self.space.system
+        if system.channel == RENDEZVOUS or system.partial_sends:  # alternatives multiply as the search goes on
+            self.block = max(1, min(self.block, GROWN_BLOCK_SUCCESSORS // self.max_successors))
+        if self.watch.limits.states is None:
+            return self.block
+        return max(1, min(self.block, (self.watch.limits.states - stored) // self.max_successors))
+
+    def new_buffers(self, rows: int) -> ThreadBuffers:
+        """Allocate the buffers to expand `rows` states at a time."""
+        space = self.space
+        capacity = rows * self.max_successors
+        parents, actions = np.zeros(capacity, np.int32), np.zeros(capacity, np.int32)
+        vectors, hashes = np.zeros((capacity, len(self.initial)), np.int32), np.zeros(capacity, np.uint64)
+        return ThreadBuffers(
+            space.new_missing(rows, self.max_successors),
+            FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS))),
+            Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_)),
+            Successors(vectors, hashes, parents, actions, np.zeros(1, np.int64)),
+        )
+
+    def reset_buffers(self, worker: ThreadBuffers, rows: int) -> None:
+        """Empty a thread's buffers, and reserve capacity for the successors and missing steps of `rows` states."""
+        missing, space = worker.missing, self.space
+        for count in (missing.pair_count, missing.local_count, missing.other_count, missing.joint_count):
+            count[0] = 0
+        missing.row_count[0] = missing.length[0] = worker.successors.size[0] = 0
+        worker.found.mask[0] = sum(self.violations)
+        reserve(worker.successors, rows * self.max_successors)
+        for array, per_row in (
+            (missing.pairs, space.max_missing_pairs(self.max_successors)), (missing.locals, space.processes),
+            (missing.others, space.processes), (missing.joints, 1), (missing.rows, 1),
+        ):  # fmt: skip
+            if len(array) < rows * per_row:
+                array.resize((rows * per_row, *array.shape[1:]), refcheck=False)
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute the missing local steps; return False if interrupted."""
+        if missing.length[0]:
+            self.widen(int(missing.length[0]))
+        if not self.space.compute_missing(missing, self.watch.is_interrupted):
+            return False
+        if self.monitor.active:
+            self.monitor.check_new_steps(missing)
+        return True
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit. Raises ModelError beyond `MAX_IN_TRANSIT`."""
+        name = self.space.calls.loaded.name
+        if length == TOO_MANY_ALTERNATIVES:
+            raise ModelError(f"{name}: more than {MAX_ALTERNATIVES} alternatives in one rendezvous")
+        if length - self.space.system.head > MAX_IN_TRANSIT:
+            hint = "does a step transmit without end? Bound what it repeats"
+            raise ModelError(f"{name}: more than {MAX_IN_TRANSIT} packets in transit: {hint}")
+        length = max(length + WIDENING_MARGIN, len(self.initial))
+        self.space.max_packets = length - self.space.system.head
+        self.initial = pad_states(self.initial, length)
+        for worker in self.workers:
+            worker.successors.size[0] = 0
+        self.workers = tuple(self.new_buffers(1) for _ in self.workers)
+
+    def new_store(self, capacity: int) -> StateStore:
+        """Return an empty store for `capacity` states."""
+        parents, actions = np.zeros(capacity, np.int32), np.zeros(capacity, np.int32)
+        rows = np.zeros((capacity, len(self.initial)), np.int32)
+        return StateStore(rows, parents, actions, new_index(capacity), np.zeros(1, np.int64))
+
+    def new_initial_store(self) -> StateStore:
+        """Return a store that holds the initial state."""
+        rows = self.new_store(64)
+        rows.row[0] = self.initial
+        rows.parent[0] = rows.action[0] = -1
+        rows.size[0] = 1
+        rehash_states(rows.table, rows, self.space.system.head)
+        return rows
+
+    def replay_actions(self, actions: list[int]) -> tuple[Schedule, Array, Array]:
+        """Return the events of a sequence of actions, and the state vectors before and after the last one."""
+        self.decoder.successor = self.successor
+        _, before = self.decoder.decode_path(self.initial, actions[:-1])
+        schedule, after = self.decoder.decode_path(self.initial, actions)
+        return schedule, before, after
+
+    def successor(self, row: Array, action: int) -> Array:
+        """Return the state vector to which an action leads."""
+        return next(new for other, new in self.successors(row) if other == action)
+
+    def successors(self, row: Array) -> list[tuple[int, Array]]:
+        """Return the enabled actions of a state, each with the state vector to which it leads."""
+        found = self._expand_on_demand(row[None]).successors
+        size = int(found.size[0])
+        return list(zip(found.action[:size].tolist(), found.row[:size].copy(), strict=True))
+
+    def _expand_on_demand(self, rows: Array) -> ThreadBuffers:
+        """Expand these states outside the search's own order; return the buffers with their successors."""
+        # The kernel takes state 2 i from the first array, so a successor's parent is `rows[parent >> 1]`.
+        numbers = 2 * np.arange(len(rows), dtype=np.int32)
+        while True:
+            rows, worker = pad_states(rows, len(self.initial)), self.workers[0]
+            self.reset_buffers(worker, len(rows))
+            worker.found.mask[0] = 0
+            expand_states(self.space.kernel_tables, worker, rows, rows, numbers)
+            if not worker.missing.row_count[0]:
+                return worker
+            if worker.missing.length[0]:
+                self.widen(int(worker.missing.length[0]))
+            self.space.compute_missing(worker.missing, lambda: False)
+            if self.monitor.active and self.monitor.global_monitor.items:
+                self.monitor.check_new_steps(worker.missing)
+
+    def check_global(self, rows: Array, site_at: Callable[[int], ViolationSite]) -> None:
+        """Check the global properties on reachable states; `site_at` builds the violation for an index in `rows`."""
+        monitor = self.monitor.global_monitor
+        for bit, item in monitor.items.items():
+            if bit in self.violations or not len(rows):
+                continue
+            if item == "SendProgress":
+                wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
+            else:
+                flags = monitor.evaluate(bit, rows)
+                wrong, failing = np.flatnonzero(flags == bit), np.flatnonzero(flags == FAILED)
+                if len(failing):
+                    self.record_violation(FAILURE, site_at(int(failing[0])))
+            # A liveness property is violated only if the run can stay: in a quiescent state, or on a cycle (`pending`).
+            if item in LIVENESS and len(wrong):
+                monitor.pending.add(bit)
+                wrong = wrong[self._find_quiescent(rows[wrong])]
+            if len(wrong):
+                self.record_violation(bit, site_at(int(wrong[0])))
+
+    def refused_sends(self, rows: Array) -> Array:
+        """Return the sends that the bound allows but that have no transition: Booleans (states, processes * width)."""
+        space, system = self.space, self.space.system
+        locals_, processes = rows[:, : system.processes], np.arange(system.processes)
+        sent = space.locals.sent[locals_]
+        # First mark every send that the bound and the scenario allow.
+        may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != CRASHED_ID)
+        may_send &= sent.sum(axis=1, keepdims=True) < system.most_sends
+        choices = space.choices >= 0
+        if len(space.script.on):
+            next_message = processes, np.minimum(sent, system.most_sends_each - 1)
+            may_send &= ~(space.script.after[next_message] & ~space.pasts.own[space.locals.past[locals_]]).any(axis=2)
+            choices = space.script.choice[next_message][:, :, None] == np.arange(system.width)
+        refused: Array = (may_send[:, :, None] & choices).reshape(len(rows), -1)
+        # Then clear those that have a successor. Sends have the lowest places, numbered like the columns of `refused`.
+        senders = np.flatnonzero(refused.any(axis=1))
+        found = self._expand_on_demand(rows[senders]).successors
+        place = found.action[: found.size[0]] // MAX_ALTERNATIVES
+        sends = np.flatnonzero(place < refused.shape[1])
+        refused[senders[found.parent[sends] >> 1], place[sends]] = False
+        return refused
+
+    def progress_steps(self, rows: Array) -> ProgressSteps:
+        """Return all transitions of these states that fairness forces."""
+        found = self._expand_on_demand(rows).successors
+        size = int(found.size[0])
+        sources, actions, duties = found.parent[:size] >> 1, found.action[:size], np.zeros(size, np.int32)
+        list_obligations(self.space.kernel_tables, np.ascontiguousarray(rows), sources, actions, duties)
+        is_forced = duties != NO_DUTY
+        return ProgressSteps(sources[is_forced], actions[is_forced], found.row[:size][is_forced], duties[is_forced])
+
+    def held_by_scenario(self, row: Array) -> list[int]:
+        """Return the packets of a state whose receipt only an `arrive` line of the scenario prevents."""
+        if not self.space.script.arrived.any():
+            return []
+        worker, system = self._expand_on_demand(row[None]), self.space.system
+        places = worker.successors.action[: worker.successors.size[0]] // MAX_ALTERNATIVES
+        held = []
+        for index, packet in enumerate(self.decoder.packet_numbers(row)):
+            if (
+                worker.scratch.allowed[index]
+                and system.places.packet + PLACES_PER_PACKET * index + RECEIPT not in places
+            ):
+                held.append(packet)
+        return held
+
+    def _find_quiescent(self, rows: Array) -> list[int]:
+        """Return the indices of the states in which no progress step is enabled."""
+        quiescent = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows).source)
+        return [index for index in quiescent.tolist() if not self.held_by_scenario(rows[index])]
+
+    def collect_violations(self, found: FirstViolations, depth_of: Callable[[int], int]) -> None:
+        """Copy the violations that a kernel has recorded, for the properties that have none yet."""
+        for bit in split_bits(int(found.mask[0])):
+            if bit not in self.violations:
+                position = bit.bit_length() - 1
+                row = int(found.row[position])
+                self.record_violation(bit, ViolationSite(depth_of(row), row, int(found.action[position])))
+
+
+@contextmanager
+def record_early_stop(watch: LimitMonitor) -> Iterator[None]:
+    """Turn lack of memory, or an aborted model call, into the reason why the search has stopped."""
+    try:
+        yield
+    except MemoryError:
+        watch.reason = OUT_OF_MEMORY
+    except Aborted as aborted:
+        watch.record(aborted)
+
+
+def pad_states(rows: Array, length: int) -> Array:
+    """Return the state vectors padded with zeros to `length`."""
+    missing = length - rows.shape[-1]
+    return np.pad(rows, [(0, 0)] * (rows.ndim - 1) + [(0, missing)]) if missing > 0 else rows
+
+
+def split_bits(flags: int) -> list[int]:
+    """Split a mask into its single bits."""
+    return [1 << position for position in range(PROPERTY_BITS) if flags >> position & 1]

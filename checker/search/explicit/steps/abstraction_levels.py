@@ -1,0 +1,57 @@
+"""Kernels that abstract causal pasts: they merge send events that differ only in details that a check does not need.
+
+The abstraction level (`Sends.level`) says how much a past keeps about each send event:
+
+- FULL: the event with its whole past.
+- LIGHT: only the sender, and the destinations of this message and of the sender's earlier messages.
+
+Among events that agree in the kept details, the first one represents all (`Sends.known_as`). An event is an index
+into the table `sends`, and `pasts` is the table of causal pasts (see `tables`).
+"""
+
+# mypy: disable-error-code="no-any-return"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import kernel
+from ..storage.tables import Pasts, Sends, mix
+
+FULL = 0
+LIGHT = 1
+
+
+@kernel
+def previous_send(pasts: Pasts, sends: Sends, event: int) -> int:
+    """Return the representative of the sender's previous send event; 0 if there is none."""
+    return pasts.newest[sends.past[event], sends.sender[event]]
+
+
+@kernel
+def are_equivalent(pasts: Pasts, sends: Sends, one: int, other: int) -> bool:
+    """Return whether light pasts cannot tell two send events apart."""
+    if sends.dests[one] != sends.dests[other] or sends.sender[one] != sends.sender[other]:
+        return False
+    return previous_send(pasts, sends, one) == previous_send(pasts, sends, other)
+
+
+@kernel
+def find_representative(pasts: Pasts, sends: Sends, event: int) -> int:
+    """Return the first event that is equivalent to a new one at this abstraction level; it may be itself.
+
+    `sends.kinds` is an open-addressing hash table of the representatives, each stored as its number plus 1.
+    """
+    if sends.level[0] == FULL:
+        return event
+    hash = mix(mix(mix(np.uint64(8), sends.sender[event]), sends.dests[event]), previous_send(pasts, sends, event))
+    mask = np.uint64(len(sends.kinds) - 1)
+    slot = hash & mask
+    while sends.kinds[slot] != 0:
+        old = sends.kinds[slot] - 1
+        if sends.kind_hash[old] == hash and are_equivalent(pasts, sends, old, event):
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    sends.kinds[slot] = event + 1
+    sends.kind_hash[event] = hash
+    return event

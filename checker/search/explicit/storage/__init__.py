@@ -1,0 +1,1 @@
+"""The tables that the kernels read and write, and the interning of values as integers."""

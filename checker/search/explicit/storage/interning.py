@@ -1,0 +1,189 @@
+"""Kernels that intern local states, packets, held messages and joint states: equal contents get equal numbers.
+
+Each table (see `tables`) has an open-addressing hash index `table`, which stores entry numbers plus 1. A *held* message
+is received but not yet delivered. A *joint state* combines one local state of each process.
+"""
+
+# mypy: disable-error-code="no-any-return"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.arrays import Int32s, Word
+from precede.checker.support.native.kernels import inlined, kernel
+from ..steps.causal_pasts import is_delivered, slot_of
+from .tables import UNKNOWN, HeldLists, JointStates, SpaceTables, fold, mix
+
+NEGATIVE_INDICES = False
+
+
+@kernel
+def intern_held(held: HeldLists, event: int, rest: int) -> int:
+    """Return the number of the linked list with `event` in front of the list `rest`."""
+    hash = mix(mix(np.uint64(6), event), rest)
+    mask = np.uint64(len(held.table) - 1)
+    slot = hash & mask
+    while held.table[slot] != 0:
+        old = held.table[slot] - 1
+        if held.event[old] == event and held.rest[old] == rest:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = held.size[0]
+    held.event[new] = event
+    held.rest[new] = rest
+    held.hash[new] = hash
+    held.table[slot] = new + 1
+    held.size[0] = new + 1
+    return new
+
+
+@kernel
+def update_held(space: SpaceTables, items: int, past: int, added: int) -> int:
+    """Return the list `items` plus `added` (0: none), without the messages delivered in `past`.
+
+    Equal sets must give equal lists, so the list is built in descending order: each pass puts the smallest event that
+    is still missing in front. The lists are too short for a better way of sorting.
+    """
+    held, pasts, sends, slots_per_process = space.held, space.pasts, space.sends, space.rules.per_process
+    result = 0
+    last = 0
+    while True:
+        following = 0
+        item = items
+        while item > 0:
+            event = held.event[item]
+            fresh = event > last and not is_delivered(pasts, sends, slots_per_process, past, event)
+            if fresh and (following == 0 or event < following):
+                following = event
+            item = held.rest[item]
+        fresh = added > last and not is_delivered(pasts, sends, slots_per_process, past, added)
+        if fresh and (following == 0 or added < following):
+            following = added
+        if following == 0:
+            return result
+        result = intern_held(held, following, result)
+        last = following
+
+
+@inlined
+def hash_local(past_hash: Word, model: int, held: int, earlier: int) -> Word:
+    """Return the hash of a local state. It does not need the number of the past, and so can be predicted."""
+    return mix(fold(fold(past_hash, model), held), earlier)
+
+
+@inlined
+def intern_local(space: SpaceTables, model: int, past: int, held: int, earlier: int) -> int:
+    """Return the number of the local state with this model state, past, held list and send count at restart."""
+    locals, pasts, sends = space.locals, space.pasts, space.sends
+    hash = hash_local(pasts.hash[past], model, held, earlier)
+    mask = np.uint64(len(locals.table) - 1)
+    slot = hash & mask
+    while locals.table[slot] != 0:
+        old = locals.table[slot] - 1
+        if (
+            locals.hash[old] == hash
+            and locals.model[old] == model
+            and locals.past[old] == past
+            and locals.held[old] == held
+            and locals.earlier[old] == earlier
+        ):
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = locals.size[0]
+    locals.model[new] = model
+    locals.past[new] = past
+    locals.held[new] = held
+    locals.earlier[new] = earlier
+    locals.sent[new] = sends.number[pasts.newest[past, pasts.owner[past]]]
+    locals.sends[new] = locals.internal[new] = locals.fault[new] = UNKNOWN
+    locals.flags[new] = 0
+    locals.reached[new] = 0
+    locals.hash[new] = hash
+    locals.table[slot] = new + 1
+    locals.size[0] = new + 1
+    return new
+
+
+@inlined
+def hash_packet(event: int, copy: int, batch: int) -> Word:
+    """Return the hash of a packet."""
+    return mix(fold(fold(np.uint64(4), batch), event), copy)
+
+
+@kernel
+def intern_packet(space: SpaceTables, event: int, copy: int, sender: int, to: int, carried: Int32s, batch: int) -> int:
+    """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`.
+
+    `batch` lists the further messages in it. It is stored in `carried`, unless that array is empty.
+    """
+    packets = space.packets
+    hash = hash_packet(event, copy, batch)
+    mask = np.uint64(len(packets.table) - 1)
+    slot = hash & mask
+    while packets.table[slot] != 0:
+        old = packets.table[slot] - 1
+        if packets.event[old] == event and packets.copy[old] == copy and (len(carried) == 0 or carried[old] == batch):
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = packets.size[0]
+    if len(carried) > 0:
+        carried[new] = batch
+    packets.event[new] = event
+    packets.copy[new] = copy
+    packets.to[new] = to
+    packets.slot[new] = slot_of(space.sends, space.rules.per_process, event) if event > 0 else -1
+    packets.channel[new] = sender * space.system.processes + to
+    packets.flags[new] = 0
+    packets.reached[new] = 0
+    packets.hash[new] = hash
+    packets.table[slot] = new + 1
+    packets.size[0] = new + 1
+    return new
+
+
+@kernel
+def hash_joint(row: Int32s, processes: int) -> Word:
+    """Return the hash of the joint state at the start of a state vector."""
+    hash = np.uint64(7)
+    for process in range(processes):
+        hash = mix(hash, row[process])
+    return hash
+
+
+@kernel
+def find_joint(joints: JointStates, row: Int32s, processes: int) -> int:
+    """Return the number of the joint state at the start of the state vector `row`, or -1 if it is new."""
+    hash = hash_joint(row, processes)
+    mask = np.uint64(len(joints.table) - 1)
+    slot = hash & mask
+    while joints.table[slot] != 0:
+        old = joints.table[slot] - 1
+        same = True
+        for process in range(processes):
+            same = same and joints.locals[old, process] == row[process]
+        if same:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    return -1
+
+
+@kernel
+def intern_joint(joints: JointStates, row: Int32s, processes: int) -> int:
+    """Return the number of the joint state at the start of `row`, adding it if it is new."""
+    old = find_joint(joints, row, processes)
+    if old >= 0:
+        return old
+    hash = hash_joint(row, processes)
+    mask = np.uint64(len(joints.table) - 1)
+    slot = hash & mask
+    while joints.table[slot] != 0:
+        slot = (slot + np.uint64(1)) & mask
+    new = joints.size[0]
+    for process in range(processes):
+        joints.locals[new, process] = row[process]
+    joints.first[new] = UNKNOWN
+    joints.hash[new] = hash
+    joints.table[slot] = new + 1
+    joints.size[0] = new + 1
+    return new

@@ -1,0 +1,236 @@
+"""Breadth-first search with symmetry reduction: it stores one state of each orbit.
+
+An orbit is a set of states that differ only by a permutation of processes. If model states are functions of causal
+pasts, the pasts identify a global state, and their hashes under all permutations identify its orbit
+(`symmetry_hashes`).
+
+This is sound only if the model treats all processes alike. Three tests look for an exception. The first levels are
+explored in full and must be closed under permutation. Permuted calls must give permuted results throughout. At the end,
+random walks sample the unreduced states.
+
+Each stored state was really reached from a stored parent, so a counterexample needs no permutation.
+"""
+
+from __future__ import annotations
+
+from itertools import permutations
+from math import factorial
+from typing import Any
+
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import UserProperty, require_local
+from precede.checker.core.scenario import Scenario
+from precede.checker.support.errors import UsageError
+from precede.models import Model
+from ..searches.breadth_first import BreadthFirstSearch
+from ..searches.hash_compaction import HashCompactionSearch
+from ..searches.random_walks import RandomWalks
+from ..searches.search import Search
+from ..state_space import StateSpace
+from ..states.fingerprints import count_pairs
+from ..storage.step_tables import MissingSteps
+from ..storage.tables import Array
+from . import symmetry_hashes
+from .symmetry_hashes import (
+    EVENTS,
+    PACKET_AND_PAST,
+    PACKETS,
+    PASTS,
+    SEMANTIC,
+    STATE_AND_PAST,
+    ObjectHashes,
+    Permutations,
+    find_asymmetry,
+)
+
+MAX_PROCESSES = 5
+"""The maximum number of processes for which all permutations are tried."""
+UNREDUCED_STATES = 5_000
+"""Levels are explored in full until they contain more than this many states."""
+SAMPLE_WALKS = 300
+"""The number of random walks through the unreduced states after the search."""
+
+SYMMETRY_OPTION = "--symmetry"
+NOT_APPLICABLE = f"{SYMMETRY_OPTION} does not apply"
+NUMBERS_MATTER = "process numbers matter to the model"
+REASONS = {
+    SEMANTIC: "the order of messages is semantic",
+    STATE_AND_PAST: "a process can have two different states with one causal past, so pasts do not identify states",
+    PACKET_AND_PAST: "two packets of one message to one process differ, so pasts do not identify states",
+}
+
+
+def require_symmetric_problem(
+    calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], scenario: Scenario | None = None
+) -> None:
+    """Raise UsageError if the problem distinguishes processes, or if causal pasts do not identify states.
+
+    The search itself tests whether the model treats processes alike. A model whose TLA+ specification declares that it
+    uses process numbers is refused here.
+    """
+    model, model_class = calls.model, type(calls.model)
+    require_local(properties, SYMMETRY_OPTION)
+    if scenario is not None:
+        raise UsageError("--symmetry and --scenario exclude each other: a scenario tells processes apart")
+    if bounds.processes > MAX_PROCESSES:
+        raise UsageError(f"--symmetry: {bounds.processes} processes have too many renamings; at most {MAX_PROCESSES}")
+    if bounds.dests == "groups":
+        raise UsageError("--symmetry: groups tell processes apart")
+    if any(bounds.faults):
+        raise UsageError("--symmetry does not apply with faults: causal pasts then do not identify states")
+    has_own_steps = model_class.internal is not Model.internal or model_class.joint is not Model.joint
+    if model.semantic or not model.direct or has_own_steps:
+        raise UsageError(
+            f"--symmetry does not apply to {calls.loaded.name}: it supports only direct models with causal "
+            "order, whose states are identified by their causal pasts"
+        )
+    for item in properties:
+        if isinstance(item, UserProperty):
+            raise UsageError(f"--symmetry: {item.name} is a property in Python, which may tell processes apart")
+    for name in model.parameters():
+        value = getattr(model, name)
+        if not isinstance(value, int) and value:
+            raise UsageError(f"--symmetry: {name} tells processes apart")
+    from precede.checker.core.tla_specs import SPEC_MODULES, require_symmetry
+
+    loaded = calls.loaded
+    if loaded.name in SPEC_MODULES:
+        require_symmetry(loaded.name, loaded.readings, bounds, loaded.settings)
+
+
+class SymmetryTest(Search):
+    """A search without reduction that tests the model's symmetry for the search `reduced`, and stops with it.
+
+    It reports no progress, and its states do not count against the limit on states.
+    """
+
+    def __init__(self, reduced: SymmetrySearch) -> None:
+        super().__init__(reduced.space, reduced.decoder, reduced.monitor, LimitMonitor(Limits(), None), [])
+        self.watch.is_interrupted = reduced.watch.is_interrupted  # type: ignore[method-assign]
+        self.reduced = reduced
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute the missing local steps and check their symmetry; return False if interrupted."""
+        return super().compute_missing(missing) and self.reduced.check_symmetry(missing)
+
+
+class UnreducedSearch(SymmetryTest, BreadthFirstSearch):
+    """Explores all states of the first levels."""
+
+
+class UnreducedWalks(SymmetryTest, RandomWalks):
+    """Takes random walks through the unreduced states."""
+
+    walks = SAMPLE_WALKS
+
+
+class SymmetrySearch(HashCompactionSearch):
+    """Explores one state of each orbit. `states` and `transitions` count the unreduced state space."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.object_hashes = new_object_hashes(self.space)
+        self.permutations = build_permutations(self.space)
+        self.outcomes = symmetry_hashes.new_call_outcomes(len(self.permutations.process))
+        self._hash_new_objects()
+
+    def run(self) -> None:
+        """Search and test the model for symmetry. The search is complete only when the tests have passed."""
+        if len(set(self.space.locals.flags[self.initial[: self.space.processes]].tolist())) > 1:
+            raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, whose initial states assert different facts")
+        self._check_first_levels()
+        if self.watch.reason is None:
+            super().run()
+        if self.complete:
+            self.complete = False  # also if the walks are aborted
+            UnreducedWalks(self).run()
+            self.complete = self.watch.reason is None
+
+    def fingerprint(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
+        """Write the fingerprints of the states' orbits into `hashes`, and the orbits' sizes into `orbits`."""
+        space, hashed, images = self.space, self.object_hashes, np.zeros(len(self.permutations.process), np.uint64)
+        symmetry_hashes.fingerprint_orbits(rows, count, space.processes, space.locals, hashed, images, hashes, orbits)
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute the missing local steps and check their symmetry; return False if interrupted."""
+        return super().compute_missing(missing) and self.check_symmetry(missing)
+
+    def check_symmetry(self, missing: MissingSteps) -> bool:
+        """Compare the new local steps with those of permuted calls. Raises UsageError if they differ."""
+        self._hash_new_objects()
+        space = self.space
+        if find_asymmetry(
+            space.kernel_tables, missing, space.choices, self.object_hashes, self.permutations, self.outcomes
+        ):
+            raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, which answers a renamed call differently")
+        return True
+
+    @property
+    def orbits(self) -> int:
+        """The number of stored states, one for each orbit."""
+        return self.stored
+
+    def count_object_pairs(self) -> int:
+        """Return how many pairs of hashes of pasts, events and packets could collide, over all permutations."""
+        sizes = self.object_hashes.size[[PASTS, EVENTS, PACKETS]].tolist()
+        return sum(count_pairs(size * len(self.permutations.process)) for size in sizes)
+
+    def multiplicities(self, table: str) -> Array:
+        """Return for each local state or packet the size of its orbit if it is the first reached member, else 0."""
+        self._hash_new_objects()
+        objects, hashed = getattr(self.space, table), self.object_hashes
+        size = int(objects.size[0])
+        images = hashed.packet[:size] if table == "packets" else hashed.past[objects.past[:size]]
+        hashes, orbits = np.zeros(size, np.uint64), np.zeros(size, np.int64)
+        symmetry_hashes.hash_object_orbits(images, hashes, orbits)
+        reached = np.flatnonzero(objects.reached[:size])
+        first = reached[np.unique(hashes[reached], return_index=True)[1]]
+        found = np.zeros(size, np.int64)
+        found[first] = orbits[first]
+        return found
+
+    def _hash_new_objects(self) -> None:
+        space, hashed = self.space, self.object_hashes
+        for array, needed in (
+            (hashed.past, space.pasts.size), (hashed.model, space.pasts.size), (hashed.event, space.sends.size),
+            (hashed.copies, space.sends.size), (hashed.packet, space.packets.size),
+        ):  # fmt: skip
+            if len(array) < needed[0]:
+                array.resize((max(int(needed[0]), len(array) + len(array) // 2), *array.shape[1:]), refcheck=False)
+        symmetry_hashes.hash_objects(space.kernel_tables, self.permutations, hashed)
+        if hashed.error[0]:
+            raise UsageError(f"{NOT_APPLICABLE}: {REASONS[int(hashed.error[0])]}")
+
+    def _check_first_levels(self) -> None:
+        """Raise UsageError unless each of the first levels is closed under permutation."""
+        search = UnreducedSearch(self)
+        for level in search.levels():
+            rows = np.concatenate(level)
+            self._hash_new_objects()
+            hashes, orbits = np.zeros(len(rows), np.uint64), np.zeros(len(rows), np.int64)
+            self.fingerprint(rows, len(rows), hashes, orbits)
+            first = np.unique(hashes, return_index=True)[1]
+            # The level is closed if the orbits that it touches have no more members than the level has states.
+            if orbits[first].sum() != len(rows):
+                since = f"since a state at depth {search.depth} is reachable and one of its renamings is not"
+                raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, {since}")
+            if search.states > UNREDUCED_STATES:
+                return
+
+
+def build_permutations(space: StateSpace) -> Permutations:
+    """Return all permutations of the processes, the identity first."""
+    process = np.array(list(permutations(range(space.processes))), np.int64)
+    dests = [[sum(1 << int(renaming[d - 1]) for d in dests) for renaming in process] for dests in space.sets]
+    return Permutations(process, np.array(dests, np.uint64))
+
+
+def new_object_hashes(space: StateSpace) -> ObjectHashes:
+    """Return empty tables for the hashes under all permutations."""
+    past, event, packet = (np.zeros((256, factorial(space.processes)), np.uint64) for _ in range(3))
+    model, copies = np.zeros(256, np.int32), np.zeros((256, space.processes), np.int32)
+    return ObjectHashes(past, event, packet, model, copies, np.zeros(4, np.int64), np.zeros(1, np.int64))

@@ -1,0 +1,325 @@
+"""The compiled discrete-event loop: handle sends and arrivals in time order, and deliver as early as allowed.
+
+A *packet* is a copy or a signal. If a packet arrives at j before an earlier message from k, the algorithm names k as
+its *blocker*. The packet is buffered, and is tested again only after j accepts a packet from k. Its wait is *false*
+(needless) once all that must precede it is delivered.
+
+Kernels cannot allocate, so a message in transit borrows a *slot*: a row of the arrays of control information. `state`
+is the algorithm's (see `kernel_interface`), `m` is a message, `i` a sender and `j` a receiver.
+"""
+
+# mypy: disable-error-code="no-any-return"
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.arrays import Bools, Floats, Int16s, Int32s, Int64s, Words
+from precede.checker.support.native.kernels import inlined, kernel
+from ..random_streams import draw_extra_delay
+from ..workload import Schedule
+from .ground_truth import NONE, GroundTruth, is_deliverable, track_delivery, track_send
+from .kernel_interface import (
+    ANY,
+    READY,
+    AlgorithmState,
+    blocker,
+    deliver,
+    digest,
+    emission,
+    emitted,
+    failed,
+    send,
+    signal_blocker,
+    signal_receive,
+    signal_size,
+)
+
+STALE = -2
+"""The blocker of a buffered packet whose delivery condition must be tested again."""
+
+DONE, UNDELIVERED, OUT_OF_SLOTS, STATE_OVERFLOW, TOO_MANY_SIGNALS = range(5)
+"""The exit codes of a run: all copies delivered; one never delivered; or an overflow of the message slots, of the
+algorithm's own arrays, or of the signal arrays."""
+
+SIZE_COMPONENTS = 4
+FILLED_ENTRIES, IDS, CONSTRAINTS, SENDERS = range(SIZE_COMPONENTS)
+"""The sums over measured copies in `RunOutput.parts`: non-empty entries, their ids, delivery constraints, and distinct
+senders."""
+
+SENDER, DESTINATION = range(2)
+SENT, RECEIVED = range(2)
+UNITS, BYTES = range(2)
+"""The columns of `signal_ends`, `signal_times` and `signal_sizes` in `RunOutput`."""
+
+
+class RunOutput(NamedTuple):
+    """The arrays that a run fills. `outcome.Outcome` describes those without a comment."""
+
+    delivered: Floats
+    buffered: Bools
+    free_since: Floats
+    units: Int32s
+    bytes: Int32s
+    digest: Words
+    order: Int64s
+    parts: Int64s
+    signal_ends: Int32s  # per signal: (sender, destination)
+    signal_times: Floats
+    signal_sizes: Int64s
+    signals: Int64s  # one element: the number of signals sent
+
+
+class Queues(NamedTuple):
+    """The loop's working state. Copy c is packet c, and signal g is packet g + the number of copies."""
+
+    slot_of: Int32s  # [m]: the slot of a message
+    copies_left: Int32s  # [slot]: its undelivered copies
+    free_slots: Int32s  # a stack of unused slots
+    free_count: Int64s  # one element: the height of that stack
+    delivered_count: Int64s  # one element: the copies delivered so far
+    head: Int64s  # [j]: the oldest packet in j's buffer, a linked list; -1: empty
+    tail: Int64s  # [j]: the newest
+    after: Int64s  # [packet]: the next in its buffer, or -1
+    blocked: Int16s  # [packet]: its blocker, ANY or STALE
+    heap_time: Floats  # a min-heap of the arrival times of the signals in transit
+    heap_signal: Int64s  # the signal of each heap entry
+    heap_size: Int64s  # one element
+    signal_slot: Int32s  # [g]: the slot of a signal
+    on_channel: Int64s  # [i * n + j]: the signals sent from i to j so far
+    has_too_many_signals: Bools  # one element: the arrays for signals are full
+
+
+@kernel
+def run_event_loop(
+    state: AlgorithmState, schedule: Schedule, truth: GroundTruth, out: RunOutput, queues: Queues
+) -> int:
+    """Run the schedule until every copy is delivered or none can be; return an exit code (see `DONE`)."""
+    copies = len(schedule.dest)
+    at, events = 0, schedule.events
+    while at < len(events) or (queues.heap_size[0] > 0 and queues.delivered_count[0] < copies):
+        is_send, subject, now = False, -1, np.inf  # the subject is the message that is sent, or the arriving packet
+        if at < len(events):
+            is_send = events[at] >= 0
+            subject = events[at] if is_send else ~events[at]  # the arrival of copy c is stored as ~c
+            now = schedule.sent[subject] if is_send else schedule.arrived[subject]
+        if queues.heap_size[0] > 0 and queues.heap_time[0] < now:  # a signal arrives before the next scheduled event
+            is_send, now = False, queues.heap_time[0]
+            subject = copies + heap_pop(queues)
+        else:
+            at += 1
+        if not is_send:
+            handle_arrival(state, schedule, truth, out, queues, now, subject)
+        elif queues.free_count[0] > 0:
+            handle_send(state, schedule, truth, out, queues, now, subject)
+        else:
+            return OUT_OF_SLOTS
+        if failed(state):
+            return STATE_OVERFLOW
+        if queues.has_too_many_signals[0]:
+            return TOO_MANY_SIGNALS
+    return DONE if queues.delivered_count[0] == copies else UNDELIVERED
+
+
+@inlined
+def handle_send(
+    state: AlgorithmState, schedule: Schedule, truth: GroundTruth, out: RunOutput, queues: Queues, now: float, m: int
+) -> None:
+    """Allocate a slot for message m, and let the algorithm send it."""
+    i = schedule.sender[m]
+    queues.free_count[0] -= 1
+    slot = queues.free_slots[queues.free_count[0]]
+    queues.slot_of[m] = slot
+    queues.copies_left[slot] = schedule.first[m + 1] - schedule.first[m]
+    if truth.kind != NONE:
+        track_send(truth, schedule, i, m, slot)
+    send(state, schedule, out, i, m, slot)
+    if len(out.digest) > 0:
+        for c in range(schedule.first[m], schedule.first[m + 1]):
+            out.digest[c] = digest(state, schedule, i, schedule.dest[c], m, slot)
+    if emitted(state) > 0:
+        transmit_signals(state, schedule, out, queues, now, i)
+
+
+@kernel
+def transmit_signals(
+    state: AlgorithmState, schedule: Schedule, out: RunOutput, queues: Queues, now: float, i: int
+) -> None:
+    """Put the signals that the last step of process i emitted into the network."""
+    for e in range(emitted(state)):
+        to, slot = emission(state, e)
+        g = out.signals[0]
+        if g == len(queues.signal_slot):
+            queues.has_too_many_signals[0] = True
+            return
+        out.signals[0] += 1
+        channel = i * schedule.processes + to
+        delay = draw_extra_delay(schedule.seed, channel, queues.on_channel[channel], schedule.shape, schedule.mean)
+        queues.on_channel[channel] += 1
+        queues.signal_slot[g] = slot
+        out.signal_ends[g, SENDER] = i
+        out.signal_ends[g, DESTINATION] = to
+        out.signal_times[g, SENT] = now
+        out.signal_times[g, RECEIVED] = -1
+        units, size = signal_size(state, slot)
+        out.signal_sizes[g, UNITS] = units
+        out.signal_sizes[g, BYTES] = size
+        heap_push(queues, now + delay, g)
+
+
+@kernel
+def heap_push(queues: Queues, time: float, signal: int) -> None:
+    """Add a signal to the heap, keyed by its arrival time."""
+    at = queues.heap_size[0]
+    queues.heap_size[0] += 1
+    while at > 0:
+        parent = (at - 1) // 2
+        if queues.heap_time[parent] <= time:
+            break
+        queues.heap_time[at] = queues.heap_time[parent]
+        queues.heap_signal[at] = queues.heap_signal[parent]
+        at = parent
+    queues.heap_time[at] = time
+    queues.heap_signal[at] = signal
+
+
+@kernel
+def heap_pop(queues: Queues) -> int:
+    """Remove the earliest signal from the heap and return it."""
+    first = queues.heap_signal[0]
+    queues.heap_size[0] -= 1
+    last = queues.heap_size[0]
+    time, signal = queues.heap_time[last], queues.heap_signal[last]
+    at = 0
+    while True:
+        child = 2 * at + 1
+        if child >= last:
+            break
+        if child + 1 < last and queues.heap_time[child + 1] < queues.heap_time[child]:
+            child += 1
+        if time <= queues.heap_time[child]:
+            break
+        queues.heap_time[at] = queues.heap_time[child]
+        queues.heap_signal[at] = queues.heap_signal[child]
+        at = child
+    queues.heap_time[at] = time
+    queues.heap_signal[at] = signal
+    return first
+
+
+@inlined
+def find_packet_blocker(state: AlgorithmState, schedule: Schedule, queues: Queues, j: int, packet: int) -> int:
+    """Return the sender that blocks a packet at j (or ANY), or READY if j can accept it."""
+    copies = len(schedule.dest)
+    if packet >= copies:
+        return signal_blocker(state, j, queues.signal_slot[packet - copies])
+    m = schedule.message[packet]
+    return blocker(state, schedule, j, schedule.sender[m], m, queues.slot_of[m])
+
+
+@inlined
+def handle_arrival(
+    state: AlgorithmState,
+    schedule: Schedule,
+    truth: GroundTruth,
+    out: RunOutput,
+    queues: Queues,
+    now: float,
+    packet: int,
+) -> None:
+    """Accept an arriving packet together with those that waited for it, or else buffer it."""
+    copies = len(schedule.dest)
+    j = schedule.dest[packet] if packet < copies else out.signal_ends[packet - copies, DESTINATION]
+    blocked_by = find_packet_blocker(state, schedule, queues, j, packet)
+    if blocked_by == READY:
+        accept_packet(state, schedule, truth, out, queues, now, j, packet)
+        if queues.head[j] >= 0:
+            drain_buffer(state, schedule, truth, out, queues, now, j)
+        return
+    queues.blocked[packet] = blocked_by
+    queues.after[packet] = -1
+    if queues.head[j] < 0:
+        queues.head[j] = packet
+    else:
+        queues.after[queues.tail[j]] = packet
+    queues.tail[j] = packet
+    if packet < copies:
+        out.buffered[packet] = True
+        m = schedule.message[packet]
+        if truth.kind != NONE and is_deliverable(truth, schedule, out.delivered, j, m, queues.slot_of[m]):
+            out.free_since[packet] = now
+
+
+@inlined
+def accept_packet(
+    state: AlgorithmState,
+    schedule: Schedule,
+    truth: GroundTruth,
+    out: RunOutput,
+    queues: Queues,
+    now: float,
+    j: int,
+    packet: int,
+) -> None:
+    """Deliver a copy or receive a signal at j, and mark the packets that waited for its sender as `STALE`."""
+    copies = len(schedule.dest)
+    if packet < copies:
+        m = schedule.message[packet]
+        i, slot = schedule.sender[m], queues.slot_of[m]
+        deliver(state, schedule, j, i, m, slot)
+        out.delivered[packet] = now
+        if len(out.order) > 0:
+            out.order[queues.delivered_count[0]] = packet
+        if truth.kind != NONE:
+            track_delivery(truth, schedule, j, i, m, slot)
+        queues.delivered_count[0] += 1
+        queues.copies_left[slot] -= 1
+        if queues.copies_left[slot] == 0:
+            queues.free_slots[queues.free_count[0]] = slot
+            queues.free_count[0] += 1
+    else:
+        g = packet - copies
+        i = out.signal_ends[g, SENDER]
+        signal_receive(state, j, i, queues.signal_slot[g])
+        out.signal_times[g, RECEIVED] = now
+    if emitted(state) > 0:
+        transmit_signals(state, schedule, out, queues, now, j)
+    waiting = queues.head[j]
+    while waiting >= 0:
+        if queues.blocked[waiting] == i or queues.blocked[waiting] == ANY:
+            queues.blocked[waiting] = STALE
+        waiting = queues.after[waiting]
+
+
+@kernel
+def drain_buffer(
+    state: AlgorithmState, schedule: Schedule, truth: GroundTruth, out: RunOutput, queues: Queues, now: float, j: int
+) -> None:
+    """Accept every unblocked packet at j, oldest first, and record which waits have become false (needless)."""
+    copies = len(schedule.dest)
+    before, waiting = -1, queues.head[j]
+    while waiting >= 0:
+        following = queues.after[waiting]
+        if queues.blocked[waiting] == STALE:
+            blocked_by = find_packet_blocker(state, schedule, queues, j, waiting)
+            if blocked_by == READY:
+                if before < 0:
+                    queues.head[j] = following
+                else:
+                    queues.after[before] = following
+                if following < 0:
+                    queues.tail[j] = before
+                accept_packet(state, schedule, truth, out, queues, now, j, waiting)
+                before, waiting = -1, queues.head[j]  # that may have unblocked an older packet
+                continue
+            queues.blocked[waiting] = blocked_by
+        before, waiting = waiting, following
+    waiting = queues.head[j]
+    while truth.kind != NONE and waiting >= 0:
+        if waiting < copies and out.free_since[waiting] < 0:
+            m = schedule.message[waiting]
+            if is_deliverable(truth, schedule, out.delivered, j, m, queues.slot_of[m]):
+                out.free_since[waiting] = now
+        waiting = queues.after[waiting]

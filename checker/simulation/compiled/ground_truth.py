@@ -1,0 +1,102 @@
+"""Track the true message order beside a compiled algorithm, to detect *false* (needless) waits.
+
+CAUSAL: j may deliver m once it has delivered every message to j in m's causal past (counter matrices, as in RST).
+SEMANTIC: the same for the messages on which m depends. A send depends at most on the latest event of its process, and a
+delivery on its send, so these messages form a chain. `c` is a copy (a message on its way to one destination), and
+`slot` indexes the data of a message in transit.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.arrays import Bools, Floats, Int32s, Int64s
+from precede.checker.support.native.kernels import kernel
+from ..workload import Schedule
+from .kernel_arrays import copy_array
+
+NONE, CAUSAL, SEMANTIC = range(3)
+ORDER_CODES = {"none": NONE, "causal": CAUSAL, "semantic": SEMANTIC}
+
+
+class GroundTruth(NamedTuple):
+    """The tracker. Causal order uses `known`, `carried` and `taken`; semantic order uses the other arrays."""
+
+    kind: int  # NONE, CAUSAL or SEMANTIC
+    known: Int32s  # [p, d, k]: the sends from k to d in the past of process p
+    carried: Int32s  # [slot, d, k]: the same in the past of a message
+    taken: Int32s  # [p, k]: p's deliveries from k
+    parent: Int64s  # [m]: the message on which m depends directly, or -1
+    latest: Int64s  # [p]: the message of p's latest event
+    settled: Bools  # [m]: m and its ancestors are delivered everywhere, so searches can stop here
+    left: Int64s  # [m]: its undelivered copies
+
+
+def init_ground_truth(kind: str, schedule: Schedule, slots: int) -> GroundTruth:
+    """Return the initial tracker for the order `kind`: none, causal or semantic."""
+    n = schedule.processes if kind == "causal" else 0
+    messages = len(schedule.sent) if kind == "semantic" else 0
+    return GroundTruth(
+        kind=ORDER_CODES[kind],
+        known=np.zeros((n, n, n), np.int32),
+        carried=np.zeros((slots if n else 0, n, n), np.int32),
+        taken=np.zeros((n, n), np.int32),
+        parent=np.full(messages, -1, np.int64),
+        latest=np.full(schedule.processes, -1, np.int64),
+        settled=np.zeros(messages, np.bool_),
+        left=np.diff(schedule.first) if messages else np.zeros(0, np.int64),
+    )
+
+
+@kernel
+def track_send(truth: GroundTruth, schedule: Schedule, i: int, m: int, slot: int) -> None:
+    """Record that process i sends message m."""
+    if truth.kind == CAUSAL:
+        copy_array(truth.carried[slot], truth.known[i])
+        for c in range(schedule.first[m], schedule.first[m + 1]):
+            truth.known[i, schedule.dest[c], i] += 1
+    elif truth.kind == SEMANTIC:
+        if schedule.dependent[m]:
+            truth.parent[m] = truth.latest[i]
+        truth.latest[i] = m
+
+
+@kernel
+def track_delivery(truth: GroundTruth, schedule: Schedule, j: int, i: int, m: int, slot: int) -> None:
+    """Record that process j delivers message m from i."""
+    if truth.kind == CAUSAL:
+        n = schedule.processes
+        for d in range(n):
+            for k in range(n):
+                truth.known[j, d, k] = max(truth.known[j, d, k], truth.carried[slot, d, k])
+        for c in range(schedule.first[m], schedule.first[m + 1]):
+            d = schedule.dest[c]
+            truth.known[j, d, i] = max(truth.known[j, d, i], truth.carried[slot, d, i] + 1)
+        truth.taken[j, i] += 1
+    elif truth.kind == SEMANTIC:
+        truth.latest[j] = m
+        truth.left[m] -= 1
+
+
+@kernel
+def is_deliverable(truth: GroundTruth, schedule: Schedule, delivered: Floats, j: int, m: int, slot: int) -> bool:
+    """Return whether the tracked order lets j deliver m now. Return False if no order is tracked."""
+    if truth.kind == CAUSAL:
+        for k in range(schedule.processes):
+            if truth.carried[slot, j, k] > truth.taken[j, k]:
+                return False
+        return True
+    if truth.kind == SEMANTIC:
+        before = truth.parent[m]
+        while before >= 0 and not truth.settled[before]:
+            for c in range(schedule.first[before], schedule.first[before + 1]):
+                if schedule.dest[c] == j and delivered[c] < 0:
+                    return False
+            above = truth.parent[before]
+            if truth.left[before] == 0 and (above < 0 or truth.settled[above]):
+                truth.settled[before] = True
+            before = above
+        return True
+    return False

@@ -1,0 +1,110 @@
+"""Compiled GK, which orders messages by semantic dependence rather than causality; it implements `kernel_interface`.
+
+A send may depend on the latest event of its process. Labels such as E1 and R1 name the paper's steps. `i` is the
+sender, `j` the receiver, `m` a message, `c` its copy for one destination, and `slot` indexes the matrices that m
+carries.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.arrays import Int32s, Int64s, Word
+from precede.checker.support.native.kernels import flat
+from ..random_streams import hash_triple
+from ..workload import Schedule
+from .event_loop import RunOutput
+from .kernel_arrays import copy_array
+from .kernel_interface import READY, register
+
+
+class GK(NamedTuple):
+    """GK's state, in the paper's names.
+
+    - event[p]: the number of p's latest event.
+    - MCV[p]: the number of p's send that last moved CONC into PREV (interpretation GK-5a of the GK model).
+    - PREV[p, l, k]: the sends from k to l that p's next message must follow; CONC[p, l, k]: the other known ones.
+    - SP[slot], SC[slot]: the PREV and CONC that a message carries. DELIV[p, k]: p's deliveries from k.
+    """
+
+    PREV: Int32s
+    CONC: Int32s
+    SP: Int32s
+    SC: Int32s
+    DELIV: Int32s
+    event: Int64s
+    MCV: Int64s
+
+
+def init_gk(schedule: Schedule, slots: int) -> GK:
+    """Return GK's initial state, before any event."""
+    n = schedule.processes
+    return GK(
+        PREV=np.zeros((n, n, n), np.int32),
+        CONC=np.zeros((n, n, n), np.int32),
+        SP=np.zeros((slots, n, n), np.int32),
+        SC=np.zeros((slots, n, n), np.int32),
+        DELIV=np.zeros((n, n), np.int32),
+        event=np.zeros(n, np.int64),
+        MCV=np.zeros(n, np.int64),
+    )
+
+
+def gk_send(state: GK, schedule: Schedule, out: RunOutput, i: int, m: int, slot: int) -> None:
+    """Move CONC into PREV if the send depends on a new event, then attach both matrices to m (steps E1 to E7)."""
+    n = schedule.processes
+    depends_on = state.event[i] if len(schedule.dependent) > 0 and schedule.dependent[m] else 0
+    state.event[i] += 1
+    if depends_on > state.MCV[i]:
+        PREV, CONC = flat(state.PREV[i]), flat(state.CONC[i])
+        for x in range(len(PREV)):
+            PREV[x] += CONC[x]
+            CONC[x] = 0
+        state.MCV[i] = state.event[i]
+    copy_array(state.SP[slot], state.PREV[i])
+    copy_array(state.SC[slot], state.CONC[i])
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        out.units[c] = 2 * n * n
+        out.bytes[c] = 8 * n * n
+        state.CONC[i, schedule.dest[c], i] += 1
+
+
+def gk_blocker(state: GK, schedule: Schedule, j: int, i: int, m: int, slot: int) -> int:
+    """Return a sender whose semantically earlier message j still lacks, or READY (step R1)."""
+    for k in range(schedule.processes):
+        if state.SP[slot, j, k] > state.DELIV[j, k]:
+            return k
+    return READY
+
+
+def gk_deliver(state: GK, schedule: Schedule, j: int, i: int, m: int, slot: int) -> None:
+    """Merge m's matrices into j's (steps R3 to R8). SC counts m only temporarily, as other copies share the slot."""
+    state.event[j] += 1
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        state.SC[slot, schedule.dest[c], i] += 1
+    PREV, CONC, SP, SC = flat(state.PREV[j]), flat(state.CONC[j]), flat(state.SP[slot]), flat(state.SC[slot])
+    for x in range(len(PREV)):
+        latest = max(PREV[x], SP[x])
+        CONC[x] = max(CONC[x] + PREV[x], SP[x] + SC[x]) - latest
+        PREV[x] = latest
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        state.SC[slot, schedule.dest[c], i] -= 1
+    state.DELIV[j, i] += 1
+
+
+def gk_digest(state: GK, schedule: Schedule, i: int, j: int, m: int, slot: int) -> Word:
+    """Hash the non-zero counters: (k, l, count) for SP, and (n + k, l, count) for SC."""
+    n = schedule.processes
+    total = np.uint64(0)
+    for d in range(n):
+        for k in range(n):
+            if state.SP[slot, d, k]:
+                total += hash_triple(k, d, state.SP[slot, d, k])
+            if state.SC[slot, d, k]:
+                total += hash_triple(n + k, d, state.SC[slot, d, k])
+    return total
+
+
+register(GK, send=gk_send, blocker=gk_blocker, deliver=gk_deliver, digest=gk_digest)

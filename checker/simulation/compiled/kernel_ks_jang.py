@@ -1,0 +1,243 @@
+"""Compiled KS (Kshemkalyani, Singhal) and Jang, for simulations too large for `models/ks.py` and `models/jang.py`.
+
+Both implement `kernel_interface`. `kernel_entry_lists` has their lists and steps, and explains the names; this module
+adds what a simulation measures: the size and the digest of each copy (a message on its way to one destination d).
+"""
+
+# mypy: disable-error-code="no-any-return"
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.arrays import Int64s, Word, Words
+from precede.checker.support.native.kernels import kernel
+from ..random_streams import hash_triple
+from ..workload import Schedule
+from .event_loop import CONSTRAINTS, FILLED_ENTRIES, IDS, SENDERS, RunOutput
+from .kernel_arrays import clear_array, has_bit, increment_members, popcount
+from .kernel_entry_lists import (
+    EntryLists,
+    allocate_entry_lists,
+    attach_list,
+    entries_of_message,
+    find_blocker,
+    is_carried,
+    is_newest,
+    merge_on_delivery,
+    number_of,
+    sender_of,
+    update_after_send,
+)
+from .kernel_interface import register
+
+NEGATIVE_INDICES = False
+
+ID_BYTES, NUMBER_BYTES = 2, 4
+"""The bytes counted for the id of a process, and for the number of a message."""
+
+
+class KS(NamedTuple):
+    """KS's state: the log of each process (LOG) and the entries on each message (O_M).
+
+    The other arrays serve during one send. They count what only the copy to d has, because d itself is in some D.
+    """
+
+    lists: EntryLists
+    extra_ids: Int64s  # [d]
+    extra_entries: Int64s  # [d]
+    extra_filled: Int64s  # [d]: entries that are empty on the other copies
+    extra_units: Int64s  # [d]
+
+
+class Jang(NamedTuple):
+    """Jang's state: the causal information of each process (CI) and on each message (CI_m)."""
+
+    lists: EntryLists
+    constraints: Int64s  # [d]: during a send, the number of delivery constraints (DC) on the copy to d
+
+
+def init_ks(schedule: Schedule, slots: int, capacity: int) -> KS:
+    """Return KS's initial state, an empty entry (s, 0) for every sender. Each list holds `capacity` entries."""
+    lists = allocate_entry_lists(schedule, slots, capacity)
+    n = schedule.processes
+    lists.key[:, :, :n] = np.arange(n) << 32  # the keys of (s, 0)
+    lists.size[:] = n
+    return KS(lists, *np.zeros((4, n), np.int64))
+
+
+def init_jang(schedule: Schedule, slots: int, capacity: int) -> Jang:
+    """Return Jang's initial state, with empty lists. Each list holds `capacity` entries."""
+    return Jang(allocate_entry_lists(schedule, slots, capacity), np.zeros(schedule.processes, np.int64))
+
+
+@kernel
+def count_common_ids(D: Words, Dests: Words) -> int:
+    """Count the ids that an entry has on all copies of a message."""
+    count = 0
+    for w in range(len(Dests)):
+        count += popcount(D[w] & ~Dests[w])
+    return count
+
+
+@kernel
+def hash_entries(lists: EntryLists, schedule: Schedule, j: int, m: int, slot: int, is_ks: bool) -> Word:
+    """Hash the entries on the copy of m to j: (s, t, 0) for each, and (s, t, 1 + d) for each destination d in it."""
+    keys, sets = entries_of_message(lists, slot)
+    Dests, total = schedule.mask[m], np.uint64(0)
+    for x in range(len(keys)):
+        s, t = sender_of(keys[x]), number_of(keys[x])
+        if is_newest(keys, x) or is_carried(sets[x], Dests, j, is_ks):
+            total += hash_triple(s, t, 0)
+            for d in range(schedule.processes):
+                if has_bit(sets[x], d) and (not has_bit(Dests, d) or (is_ks and d == j)):
+                    total += hash_triple(s, t, 1 + d)
+    return total
+
+
+def ks_send(state: KS, schedule: Schedule, out: RunOutput, i: int, m: int, slot: int) -> None:
+    """Attach the sender's log to message m, record the sizes of its copies, and update the log (procedure SND)."""
+    if attach_list(state.lists, i, slot):
+        record_ks_sizes(state, schedule, out, m, slot)
+        update_after_send(state.lists, schedule, i, m, True)
+
+
+@kernel
+def record_ks_sizes(state: KS, schedule: Schedule, out: RunOutput, m: int, slot: int) -> None:
+    """Record each copy's size: the part common to all copies, plus the part that d gets because d is in some D."""
+    keys, sets = entries_of_message(state.lists, slot)
+    Dests = schedule.mask[m]
+    for d in range(schedule.processes):
+        state.extra_ids[d] = state.extra_entries[d] = state.extra_filled[d] = state.extra_units[d] = 0
+    units = ids = entries = filled = senders = 0
+    first_of_sender = 0
+    for x in range(len(keys)):
+        common_ids, newest = count_common_ids(sets[x], Dests), is_newest(keys, x)
+        ids += common_ids
+        if common_ids > 0:
+            filled += 1
+        if common_ids > 0 or newest:
+            entries += 1
+        for w in range(len(Dests)):
+            addressed = sets[x, w] & Dests[w]
+            increment_members(state.extra_ids, w, addressed)
+            if common_ids == 0:
+                increment_members(state.extra_filled, w, addressed)
+                if not newest:
+                    increment_members(state.extra_entries, w, addressed)
+        if newest:
+            senders += 1
+            units += count_ks_units(sets[first_of_sender : x + 1], Dests, state.extra_units)
+            first_of_sender = x + 1
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        d = schedule.dest[c]
+        copy_entries, copy_ids = entries + state.extra_entries[d], ids + state.extra_ids[d]
+        out.units[c] = units + state.extra_units[d]
+        out.bytes[c] = (ID_BYTES + NUMBER_BYTES) * copy_entries + ID_BYTES * copy_ids
+        if schedule.measured[c]:
+            out.parts[FILLED_ENTRIES] += filled + state.extra_filled[d]
+            out.parts[IDS] += copy_ids
+            out.parts[SENDERS] += senders
+
+
+@kernel
+def count_ks_units(sets: Words, Dests: Words, extra_units: Int64s) -> int:
+    """Count the distinct destinations in one sender's entries (nd in the paper). Return those that all copies have, and
+    add those that only the copy to d has to `extra_units[d]`."""
+    common = 0
+    for w in range(len(Dests)):
+        union = np.uint64(0)
+        for D in sets:
+            union |= D[w]
+        common += popcount(union & ~Dests[w])
+        increment_members(extra_units, w, union & Dests[w])
+    return common
+
+
+def ks_blocker(state: KS, schedule: Schedule, j: int, i: int, m: int, slot: int) -> int:
+    """Return a sender whose earlier message j still lacks, or READY (step RCV(1))."""
+    return find_blocker(state.lists, j, slot)
+
+
+def ks_deliver(state: KS, schedule: Schedule, j: int, i: int, m: int, slot: int) -> None:
+    """Merge the copy's entries into j's log (steps RCV(2) to RCV(5))."""
+    merge_on_delivery(state.lists, schedule, j, i, m, slot, True)
+
+
+def ks_digest(state: KS, schedule: Schedule, i: int, j: int, m: int, slot: int) -> Word:
+    """Hash O_M on the copy to j."""
+    return hash_entries(state.lists, schedule, j, m, slot, True)
+
+
+def ks_failed(state: KS) -> bool:
+    """Return whether a list exceeded its capacity."""
+    return state.lists.has_overflowed[0]
+
+
+register(KS, send=ks_send, blocker=ks_blocker, deliver=ks_deliver, digest=ks_digest, failed=ks_failed)
+
+
+def jang_send(state: Jang, schedule: Schedule, out: RunOutput, i: int, m: int, slot: int) -> None:
+    """Attach the sender's list to message m, record the sizes of its copies, and update the list (procedure SEND)."""
+    if attach_list(state.lists, i, slot):
+        record_jang_sizes(state, schedule, out, m, slot)
+        update_after_send(state.lists, schedule, i, m, False)
+
+
+@kernel
+def record_jang_sizes(state: Jang, schedule: Schedule, out: RunOutput, m: int, slot: int) -> None:
+    """Record each copy's size. All copies carry the same CI_m; the delivery constraints (DC) differ by destination."""
+    keys, sets = entries_of_message(state.lists, slot)
+    Dests = schedule.mask[m]
+    clear_array(state.constraints)
+    entries = ids = filled = senders = 0
+    for x in range(len(keys)):
+        common_ids, newest = count_common_ids(sets[x], Dests), is_newest(keys, x)
+        ids += common_ids
+        if common_ids > 0:
+            filled += 1
+        if common_ids > 0 or newest:
+            entries += 1
+        if newest:
+            senders += 1
+        for w in range(len(Dests)):
+            increment_members(state.constraints, w, sets[x, w] & Dests[w])
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        constraints = state.constraints[schedule.dest[c]]
+        out.units[c] = entries
+        out.bytes[c] = NUMBER_BYTES * entries + ID_BYTES * ids + (ID_BYTES + NUMBER_BYTES) * constraints
+        if schedule.measured[c]:
+            out.parts[FILLED_ENTRIES] += filled
+            out.parts[IDS] += ids
+            out.parts[CONSTRAINTS] += constraints
+            out.parts[SENDERS] += senders
+
+
+def jang_blocker(state: Jang, schedule: Schedule, j: int, i: int, m: int, slot: int) -> int:
+    """Return a sender whose earlier message j still lacks, or READY (step R1)."""
+    return find_blocker(state.lists, j, slot)
+
+
+def jang_deliver(state: Jang, schedule: Schedule, j: int, i: int, m: int, slot: int) -> None:
+    """Merge the copy's entries into j's list (steps R3 to R9)."""
+    merge_on_delivery(state.lists, schedule, j, i, m, slot, False)
+
+
+def jang_digest(state: Jang, schedule: Schedule, i: int, j: int, m: int, slot: int) -> Word:
+    """Hash CI_m, and add (n + s, t, 0) for each delivery constraint (s, t) in DC_m."""
+    total = hash_entries(state.lists, schedule, j, m, slot, False)
+    keys, sets = entries_of_message(state.lists, slot)
+    for x in range(len(keys)):
+        if has_bit(sets[x], j):
+            total += hash_triple(schedule.processes + sender_of(keys[x]), number_of(keys[x]), 0)
+    return total
+
+
+def jang_failed(state: Jang) -> bool:
+    """Return whether a list exceeded its capacity."""
+    return state.lists.has_overflowed[0]
+
+
+register(Jang, send=jang_send, blocker=jang_blocker, deliver=jang_deliver, digest=jang_digest, failed=jang_failed)

@@ -1,0 +1,167 @@
+"""Compiled RST (Raynal, Schiper, Toueg) and PRS (Prakash, Raynal, Singhal), implementing `kernel_interface`.
+
+Their counter matrices are indexed by destination first, so that compared values are adjacent in memory. Labels such as
+s1 and d1 name the steps of the algorithms in `models/`. `i` is the sender, `j` the receiver, `m` a message, `c` its
+copy for one destination, and `slot` indexes what m carries. `models/prs.py` lists the readings, such as PRS-2b. A
+*causal barrier* for d names the messages that must be delivered at d before the next one.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.arrays import Int32s, Word
+from precede.checker.support.native.kernels import flat
+from ..random_streams import hash_triple
+from ..workload import Schedule
+from .event_loop import RunOutput
+from .kernel_arrays import clear_array, copy_array, count_positive, has_bit
+from .kernel_interface import READY, register
+
+
+class RST(NamedTuple):
+    """SENT[p, l, k]: sends from k to l known at p. ST[slot]: a message's SENT. DELIV[p, k]: p's deliveries from k."""
+
+    SENT: Int32s
+    ST: Int32s
+    DELIV: Int32s
+
+
+def init_rst(schedule: Schedule, slots: int) -> RST:
+    """Return RST's initial state, in which all counters are 0."""
+    n = schedule.processes
+    return RST(
+        SENT=np.zeros((n, n, n), np.int32), ST=np.zeros((slots, n, n), np.int32), DELIV=np.zeros((n, n), np.int32)
+    )
+
+
+def rst_send(state: RST, schedule: Schedule, out: RunOutput, i: int, m: int, slot: int) -> None:
+    """Attach the sender's matrix to message m, and count its copies as sent (steps s1, s2)."""
+    n = schedule.processes
+    copy_array(state.ST[slot], state.SENT[i])
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        state.SENT[i, schedule.dest[c], i] += 1
+        out.units[c] = n * n
+        out.bytes[c] = 4 * n * n
+
+
+def rst_blocker(state: RST, schedule: Schedule, j: int, i: int, m: int, slot: int) -> int:
+    """Return a sender whose earlier message j still lacks, or READY (step d1)."""
+    for k in range(schedule.processes):
+        if state.ST[slot, j, k] > state.DELIV[j, k]:
+            return k
+    return READY
+
+
+def rst_deliver(state: RST, schedule: Schedule, j: int, i: int, m: int, slot: int) -> None:
+    """Merge the message's matrix into j's, and count the delivery (steps d3 to d5)."""
+    SENT, ST = flat(state.SENT[j]), flat(state.ST[slot])
+    for x in range(len(SENT)):
+        SENT[x] = max(SENT[x], ST[x])
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        d = schedule.dest[c]
+        state.SENT[j, d, i] = max(state.SENT[j, d, i], state.ST[slot, d, i] + 1)
+    state.DELIV[j, i] += 1
+
+
+def rst_digest(state: RST, schedule: Schedule, i: int, j: int, m: int, slot: int) -> Word:
+    """Hash the message's non-zero counters as triples (sender, destination, count)."""
+    total = np.uint64(0)
+    for d in range(schedule.processes):
+        for k in range(schedule.processes):
+            if state.ST[slot, d, k]:
+                total += hash_triple(k, d, state.ST[slot, d, k])
+    return total
+
+
+register(RST, send=rst_send, blocker=rst_blocker, deliver=rst_deliver, digest=rst_digest)
+
+
+class PRS(NamedTuple):
+    """PRS's state. A barrier has at most one pair (sender, message number) per sender, so it is stored as a vector."""
+
+    CB: Int32s  # [p, d, k]: the message of k in p's barrier for d, or 0
+    CBM: Int32s  # [slot, d, k]: the same on a message
+    DELIV: Int32s  # [p, l, k]: k's last message that p knows l delivered
+    unites: bool  # PRS-2b: a new message is added to its destination's barrier, instead of replacing it
+    learns: bool  # PRS-3a, c: a receiver learns from a message what its sender has delivered
+    prunes: bool  # PRS-3a, b: a receiver drops the messages that it knows are delivered from its barriers
+    omits: bool  # PRS-4b, d: a copy omits the barriers of the message's other destinations
+
+
+def init_prs(schedule: Schedule, slots: int, readings: tuple[str, ...] = ()) -> PRS:
+    """Return PRS's empty initial state. `readings` lists the non-default readings, such as PRS-2b."""
+    n, changed = schedule.processes, set(readings)
+    return PRS(
+        CB=np.zeros((n, n, n), np.int32),
+        CBM=np.zeros((slots, n, n), np.int32),
+        DELIV=np.zeros((n, n, n), np.int32),
+        unites="PRS-2b" in changed,
+        learns=not changed & {"PRS-3b", "PRS-3d"},
+        prunes=not changed & {"PRS-3c", "PRS-3d"},
+        omits=bool(changed & {"PRS-4b", "PRS-4d"}),
+    )
+
+
+def prs_send(state: PRS, schedule: Schedule, out: RunOutput, i: int, m: int, slot: int) -> None:
+    """Attach the sender's barriers to message m, and enter m into those of its destinations (steps s1 to s3)."""
+    copy_array(state.CBM[slot], state.CB[i])
+    pairs = count_positive(flat(state.CB[i]))
+    first, end = schedule.first[m], schedule.first[m + 1]
+    if state.omits:
+        for c in range(first, end):
+            pairs -= count_positive(state.CB[i, schedule.dest[c]])
+    for c in range(first, end):
+        d = schedule.dest[c]
+        own = count_positive(state.CB[i, d]) if state.omits else 0
+        out.units[c] = pairs + own
+        out.bytes[c] = 6 * (pairs + own)  # 2 for the sender, 4 for the message number
+        if not state.unites:
+            clear_array(state.CB[i, d])
+        state.CB[i, d, i] = schedule.number[m]
+
+
+def prs_blocker(state: PRS, schedule: Schedule, j: int, i: int, m: int, slot: int) -> int:
+    """Return a sender whose message in the barrier for j is still undelivered, or READY (step d1)."""
+    for k in range(schedule.processes):
+        if state.CBM[slot, j, k] > state.DELIV[j, j, k]:
+            return k
+    return READY
+
+
+def prs_deliver(state: PRS, schedule: Schedule, j: int, i: int, m: int, slot: int) -> None:
+    """Record the delivery, merge the message's barriers into j's, and prune them (steps d2 to d6)."""
+    x, n = schedule.number[m], schedule.processes
+    state.DELIV[j, j, i] = x
+    if state.learns:
+        for k in range(n):
+            state.DELIV[j, i, k] = max(state.DELIV[j, i, k], state.CBM[slot, i, k])
+    CB, CBM, DELIV = state.CB[j], state.CBM[slot], state.DELIV[j]
+    for d in range(n):
+        addressed = has_bit(schedule.mask[m], d)
+        if addressed:
+            CB[d, i] = max(CB[d, i], x)
+        if not addressed or (state.unites and (d == j or not state.omits)):
+            for k in range(n):
+                CB[d, k] = max(CB[d, k], CBM[d, k])
+        if d != j and state.prunes:
+            for k in range(n):
+                CB[d, k] = CB[d, k] if CB[d, k] > DELIV[d, k] else 0
+
+
+def prs_digest(state: PRS, schedule: Schedule, i: int, j: int, m: int, slot: int) -> Word:
+    """Hash the pairs that the copy carries as triples (destination, sender, count)."""
+    total = np.uint64(0)
+    for d in range(schedule.processes):
+        addressed = has_bit(schedule.mask[m], d)
+        if state.omits and addressed and d != j:
+            continue
+        for k in range(schedule.processes):
+            if state.CBM[slot, d, k]:
+                total += hash_triple(d, k, state.CBM[slot, d, k])
+    return total
+
+
+register(PRS, send=prs_send, blocker=prs_blocker, deliver=prs_deliver, digest=prs_digest)

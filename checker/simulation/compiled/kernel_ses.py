@@ -1,0 +1,114 @@
+"""Compiled SES (Schiper, Eggli, Sandoz), implementing `kernel_interface`. Labels such as s1 name the model's steps.
+
+Each process keeps a vector clock, and for each destination the vector time of the latest known send to it. `i` is the
+sender, `j` the receiver, `m` a message, `c` its copy for one destination, and `slot` indexes the vectors that m
+carries.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.arrays import Bools, Int32s, Word
+from precede.checker.support.native.kernels import kernel
+from ..random_streams import hash_triple
+from ..workload import Schedule
+from .event_loop import RunOutput
+from .kernel_arrays import copy_array
+from .kernel_interface import ANY, READY, register
+
+
+class SES(NamedTuple):
+    """SES's state. T[p]: p's vector clock. V[p, d]: p's vector for destination d, valid if has[p, d]. tm, VM and
+    hasM[slot]: the same three as carried by a message."""
+
+    T: Int32s
+    V: Int32s
+    has: Bools
+    tm: Int32s
+    VM: Int32s
+    hasM: Bools
+
+
+def init_ses(schedule: Schedule, slots: int) -> SES:
+    """Return SES's initial state: all clocks are 0, and no destination has a vector."""
+    n = schedule.processes
+    return SES(
+        T=np.zeros((n, n), np.int32),
+        V=np.zeros((n, n, n), np.int32),
+        has=np.zeros((n, n), np.bool_),
+        tm=np.zeros((slots, n), np.int32),
+        VM=np.zeros((slots, n, n), np.int32),
+        hasM=np.zeros((slots, n), np.bool_),
+    )
+
+
+def ses_send(state: SES, schedule: Schedule, out: RunOutput, i: int, m: int, slot: int) -> None:
+    """Tick the clock, attach it and the vectors to m, and store it as each destination's vector (steps s1 to s3)."""
+    n = schedule.processes
+    state.T[i, i] += 1
+    copy_array(state.tm[slot], state.T[i])
+    copy_array(state.hasM[slot], state.has[i])
+    pairs = 0
+    for d in range(n):
+        if state.has[i, d]:
+            pairs += 1
+            copy_array(state.VM[slot, d], state.V[i, d])
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        d = schedule.dest[c]
+        out.units[c] = n * (1 + pairs)
+        out.bytes[c] = 4 * n * (1 + pairs) + 2 * pairs
+        copy_array(state.V[i, d], state.T[i])
+        state.has[i, d] = True
+
+
+def ses_blocker(state: SES, schedule: Schedule, j: int, i: int, m: int, slot: int) -> int:
+    """Return READY if j's clock covers m's vector for j; otherwise ANY, as any delivery may advance it (step d1)."""
+    if state.hasM[slot, j]:
+        for k in range(schedule.processes):
+            if state.VM[slot, j, k] > state.T[j, k]:
+                return ANY
+    return READY
+
+
+def ses_deliver(state: SES, schedule: Schedule, j: int, i: int, m: int, slot: int) -> None:
+    """Merge the message's vectors and timestamp into j's (steps d3 to d5)."""
+    n = schedule.processes
+    for d in range(n):
+        if state.hasM[slot, d] and d != j:
+            merge_vector(state, j, d, state.VM[slot, d])
+    for c in range(schedule.first[m], schedule.first[m + 1]):
+        if schedule.dest[c] != j:
+            merge_vector(state, j, schedule.dest[c], state.tm[slot])
+    for k in range(n):
+        state.T[j, k] = max(state.T[j, k], state.tm[slot, k])
+
+
+@kernel
+def merge_vector(state: SES, j: int, d: int, v: Int32s) -> None:
+    """Set j's vector for destination d to its element-wise maximum with v."""
+    if not state.has[j, d]:
+        state.has[j, d] = True
+        copy_array(state.V[j, d], v)
+    else:
+        row = state.V[j, d]
+        for k in range(len(v)):
+            row[k] = max(row[k], v[k])
+
+
+def ses_digest(state: SES, schedule: Schedule, i: int, j: int, m: int, slot: int) -> Word:
+    """Hash the non-zero counters: (0, k, count) for the timestamp, and (1 + d, k, count) for the vector of d."""
+    total = np.uint64(0)
+    for k in range(schedule.processes):
+        if state.tm[slot, k]:
+            total += hash_triple(0, k, state.tm[slot, k])
+    for d in range(schedule.processes):
+        for k in range(schedule.processes):
+            if state.hasM[slot, d] and state.VM[slot, d, k]:
+                total += hash_triple(1 + d, k, state.VM[slot, d, k])
+    return total
+
+
+register(SES, send=ses_send, blocker=ses_blocker, deliver=ses_deliver, digest=ses_digest)

@@ -1,0 +1,165 @@
+"""The registry of compiled algorithms (kernels), and `simulate`, which runs one of them on a schedule.
+
+A *schedule* fixes all sends and arrivals. A *slot* stores what a message in transit carries. A wait is *false* if it is
+needless.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any
+
+import numpy as np
+
+from precede.checker.support.errors import ModelError
+from ..outcome import Outcome
+from ..workload import Schedule
+from . import event_loop
+from .event_loop import DONE, SIZE_COMPONENTS, UNDELIVERED, Queues, RunOutput, run_event_loop
+from .ground_truth import init_ground_truth
+from .kernel_gk import init_gk
+from .kernel_ks_jang import init_jang, init_ks
+from .kernel_rst_prs import init_prs, init_rst
+from .kernel_sa import init_sa
+from .kernel_ses import init_ses
+
+
+@dataclass(frozen=True)
+class CompiledAlgorithm:
+    """A compiled algorithm. `state(schedule, slots, **parameters)` allocates its state. `needs_capacity`: it takes
+    the argument `capacity`, for list entries or signals. `sends_signals`: it sends control messages.
+    `readings`: the ids for which it implements every reading; for the other ids it implements only the default."""
+
+    state: Callable[..., Any]
+    needs_capacity: bool = False
+    sends_signals: bool = False
+    readings: tuple[str, ...] = ()
+
+
+KERNELS: dict[str, CompiledAlgorithm] = {
+    "rst": CompiledAlgorithm(init_rst),
+    "prs": CompiledAlgorithm(init_prs, readings=("PRS-2", "PRS-3", "PRS-4")),
+    "jang": CompiledAlgorithm(init_jang, needs_capacity=True),
+    "ks": CompiledAlgorithm(init_ks, needs_capacity=True),
+    "ses": CompiledAlgorithm(init_ses),
+    "sa": CompiledAlgorithm(init_sa, needs_capacity=True, sends_signals=True),
+    "gk": CompiledAlgorithm(init_gk),
+}
+
+
+def simulate(
+    name: str,
+    schedule: Schedule,
+    truth: str = "none",
+    detailed: bool = False,
+    pauses: Sequence[int] = (),
+    on_pause: Callable[[int, Any], None] = lambda index, state: None,
+    **parameters: Any,
+) -> Outcome:
+    """Run the compiled algorithm `name` on a schedule. If an array overflows, double it and restart the run.
+
+    `truth` (none, causal or semantic) is the order that decides which waits are false. `detailed` also records each
+    copy's digest and the delivery order. `parameters`: `thresholds` (K per process) for SA, `readings` for PRS. Before
+    each ascending index of `schedule.events` in `pauses`, `on_pause` gets that index and the algorithm's state. An
+    algorithm that sends signals cannot pause.
+    """
+    algorithm = KERNELS[name]
+    # First guesses with some reserve, since an overflow costs a restart. Buffered messages need slots too.
+    slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)
+    capacity = 8 * schedule.processes + 64
+    signals = schedule.processes * len(schedule.sent) if algorithm.sends_signals else 0
+    begun = time.process_time()
+    while True:
+        extra = {"capacity": capacity} if algorithm.needs_capacity else {}
+        state = algorithm.state(schedule, slots, **extra, **parameters)
+        out, queues = _allocate_output(schedule, signals, detailed), _allocate_queues(schedule, slots, signals)
+        tracker = init_ground_truth(truth, schedule, slots)
+        before = time.process_time()
+        run_event_loop.prepare((state, schedule, tracker, out, queues))  # compiling is no cost of the algorithm
+        begun += time.process_time() - before
+        # Run the events piece by piece. After any piece but the last, UNDELIVERED only means "not finished yet".
+        for start, stop in pairwise([0, *pauses, len(schedule.events)]):
+            code = run_event_loop(state, schedule._replace(events=schedule.events[start:stop]), tracker, out, queues)
+            if code != UNDELIVERED:
+                break
+            before = time.process_time()
+            on_pause(stop, state)
+            begun += time.process_time() - before
+        if code == DONE:
+            return _build_outcome(out, time.process_time() - begun)
+        if code == UNDELIVERED:
+            raise ModelError(f"{name}: a message was never delivered in a simulation")
+        if code == event_loop.OUT_OF_SLOTS:
+            slots = min(2 * slots, len(schedule.sent))
+        elif code == event_loop.STATE_OVERFLOW:
+            capacity *= 2
+        else:
+            signals *= 2
+
+
+def most_in_transit(schedule: Schedule) -> int:
+    """Return the largest number of messages with a copy in transit at one time."""
+    last_arrivals = np.maximum.reduceat(schedule.arrived, schedule.first[:-1]) if len(schedule.sent) else np.zeros(0)
+    # At the k-th send, k messages are sent, and `arrived_before` of them have completely arrived.
+    arrived_before = np.searchsorted(np.sort(last_arrivals), schedule.sent)
+    return int((np.arange(1, len(schedule.sent) + 1) - arrived_before).max(initial=0))
+
+
+def _allocate_output(schedule: Schedule, signals: int, detailed: bool) -> RunOutput:
+    copies = len(schedule.dest)
+    detailed_copies = copies if detailed else 0
+    return RunOutput(
+        delivered=np.full(copies, -1.0),
+        buffered=np.zeros(copies, np.bool_),
+        free_since=np.full(copies, -1.0),
+        units=np.zeros(copies, np.int32),
+        bytes=np.zeros(copies, np.int32),
+        digest=np.zeros(detailed_copies, np.uint64),
+        order=np.zeros(detailed_copies, np.int64),
+        parts=np.zeros(SIZE_COMPONENTS, np.int64),
+        signal_ends=np.zeros((signals, 2), np.int32),
+        signal_times=np.zeros((signals, 2), np.float64),
+        signal_sizes=np.zeros((signals, 2), np.int64),
+        signals=np.zeros(1, np.int64),
+    )
+
+
+def _allocate_queues(schedule: Schedule, slots: int, signals: int) -> Queues:
+    n, copies = schedule.processes, len(schedule.dest)
+    return Queues(
+        slot_of=np.full(len(schedule.sent), -1, np.int32),
+        copies_left=np.zeros(slots, np.int32),
+        free_slots=np.arange(slots, dtype=np.int32)[::-1].copy(),
+        free_count=np.array([slots], np.int64),
+        delivered_count=np.zeros(1, np.int64),
+        head=np.full(n, -1, np.int64),
+        tail=np.full(n, -1, np.int64),
+        after=np.full(copies + signals, -1, np.int64),
+        blocked=np.zeros(copies + signals, np.int16),
+        heap_time=np.zeros(signals + 1, np.float64),
+        heap_signal=np.zeros(signals + 1, np.int64),
+        heap_size=np.zeros(1, np.int64),
+        signal_slot=np.zeros(signals, np.int32),
+        on_channel=np.zeros(n * n, np.int64),
+        has_too_many_signals=np.zeros(1, np.bool_),
+    )
+
+
+def _build_outcome(out: RunOutput, seconds: float) -> Outcome:
+    return Outcome(
+        delivered=out.delivered,
+        buffered=out.buffered,
+        free_since=out.free_since,
+        units=out.units,
+        bytes=out.bytes,
+        digest=out.digest,
+        order=out.order,
+        parts=out.parts,
+        signals=out.signal_ends[: out.signals[0]],
+        signal_times=out.signal_times[: out.signals[0]],
+        signal_sizes=out.signal_sizes[: out.signals[0]],
+        seconds=seconds,
+    )

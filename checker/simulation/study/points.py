@@ -1,0 +1,96 @@
+"""A *point* is one simulation in a study (algorithm, workload and seed). It yields a row of `tables.RESULTS`.
+
+SA is the algorithm of Sanchez and Alvarez, and K is its limit on matrix entries.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import time
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from typing import Any
+
+from precede.checker.support.errors import ConfigurationError
+from ..outcome import compute_run_metrics
+from ..workload import Workload, generate_schedule
+
+DELIVERY_COST = {"rst": 1.0, "prs": 1.5, "ses": 1.5, "gk": 3.0, "sa": 3.0, "jang": 2.0, "ks": 2.5}
+"""The rough relative cost of a delivery under each algorithm, used to run expensive points first."""
+
+
+@dataclass(frozen=True)
+class Point:
+    """One simulation. `group`: its part of the study. `truth`: the order that decides which waits are false (needless).
+    `thresholds`: SA's K, for all processes or for each. `readings`: the model's non-default readings."""
+
+    study: str
+    group: str
+    algorithm: str
+    workload: Workload
+    truth: str = "none"
+    thresholds: tuple[int, ...] = ()
+    readings: tuple[str, ...] = ()
+
+    @property
+    def key(self) -> str:
+        """An identifier that hashes all of the point's parameters and is safe as a file name."""
+        text = json.dumps(self.as_dict(), sort_keys=True)
+        digest = hashlib.sha256(text.encode()).hexdigest()[:16]
+        return f"{self.algorithm}-n{self.workload.processes}-{self.workload.load}-{digest}"
+
+    @property
+    def cost(self) -> float:
+        """An estimate of the relative running time."""
+        load = self.workload
+        copies = load.processes * (load.warmup + load.measured)
+        generation = 3.0 if load.load == "unicast" else 1.0
+        matrices = 3.0 if self.truth == "causal" else 1.0
+        return copies * (generation + DELIVERY_COST[self.algorithm] * matrices * (load.processes / 30) ** 2)
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the point's parameters, keyed by column name."""
+        return {
+            "study": self.study,
+            "group": self.group,
+            "algorithm": self.algorithm,
+            **self.workload.as_dict(),
+            "truth": self.truth,
+            "thresholds": list(self.thresholds),
+            "readings": list(self.readings),
+        }
+
+
+def point_from_dict(columns: dict[str, Any]) -> Point:
+    """Rebuild a point from the result of `Point.as_dict`. Raises ConfigurationError if the columns are invalid."""
+    point_fields = ("study", "group", "algorithm", "truth", "thresholds", "readings")
+    try:
+        workload = Workload(**{name: value for name, value in columns.items() if name not in point_fields})
+        study, group, algorithm, truth = (str(columns[name]) for name in point_fields[:4])
+        thresholds, readings = tuple(map(int, columns["thresholds"])), tuple(map(str, columns["readings"]))
+        return Point(study, group, algorithm, workload, truth, thresholds, readings)
+    except (TypeError, KeyError, ValueError) as error:
+        raise ConfigurationError(f"not a point of a study: {error}") from None
+
+
+def run_point(point: Point) -> dict[str, Any]:
+    """Simulate a point and return its row: its parameters, its metrics, and the CPU seconds used."""
+    from ..compiled.kernels import simulate
+
+    start_time = time.process_time()
+    schedule = generate_schedule(point.workload)
+    drawing_seconds = time.process_time() - start_time
+    extra: dict[str, Any] = {"thresholds": point.thresholds} if point.algorithm == "sa" else {}
+    if point.readings:
+        extra["readings"] = point.readings
+    outcome = simulate(point.algorithm, schedule, point.truth, **extra)
+    metrics = compute_run_metrics(schedule, outcome, point.truth, point.algorithm)
+    return {"key": point.key, **point.as_dict(), **metrics, "drawing_seconds": drawing_seconds}
+
+
+def with_seeds(points: Iterable[Point], seeds: int) -> Iterator[Point]:
+    """Yield each point once for every seed from 1 to `seeds`."""
+    for point in points:
+        for seed in range(1, seeds + 1):
+            yield replace(point, workload=replace(point.workload, seed=seed))

@@ -1,0 +1,95 @@
+"""The results of a study, read from its folder: its tables, the verdicts on the paper's claims, and its figures.
+
+A *point* is one simulation. The *base* group of points has the paper's own loads; other groups vary one parameter.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.job_result import JobResult
+from precede.checker.render.report import format_table
+from precede.checker.spark.storage import StoragePath
+from precede.checker.support.errors import HOLDS, INCOMPLETE
+from precede.checker.support.formats import STUDY_CLAIMS
+from ..outcome import HEADERS_NOTE
+from . import study_plots
+from .claims import evaluate_claims
+from .plotting import SENDER_BYTES_NOTE
+from .result_tables import build_tables, claim_groups
+from .study_folder import count_missing_points, load_rows
+
+
+class StudyReport(JobResult):
+    """The finished points of the study in `folder`; with `base_only`, only those under the paper's own loads."""
+
+    trace = None
+
+    def __init__(self, folder: StoragePath, base_only: bool = False) -> None:
+        self.folder = folder
+        self.settings, self.rows, self.missing = load_rows(folder, base_only)
+        self.missing_by_group = left = count_missing_points(self.settings, self.rows)
+        study = self.settings.study
+        self.claims = {
+            group: evaluate_claims(rows, left.get(group, 0) + (left.get("base", 0) if study == "prs" else 0))
+            for group, rows in claim_groups(study, self.rows).items()
+        }
+        self.tables = build_tables(study, self.rows) if len(self.rows) else []
+
+    def draw_figures(self, variations: bool) -> Sequence[StoragePath]:
+        """Write the figures as SVG, PNG and CSV, and return the files. `variations` adds Jang's varied loads."""
+        study = self.settings.study
+        rows = self.rows.where(group="base") if study == "jang" and not variations else self.rows
+        folder = self.folder / "figures"
+        return study_plots.draw_figures(study, rows, folder, self.missing_by_group) if len(self.rows) else []
+
+    @property
+    def exit_code(self) -> int:
+        """3 if points of the study are missing, else 0."""
+        return INCOMPLETE if self.missing else HOLDS
+
+    def lines(self) -> Iterator[Text | str]:
+        """Yield the tables, and the verdicts on the claims under the base load and under each variation."""
+        settings, claims = self.settings, self.claims
+        part = " (only the paper's own points)" if settings.base_only else ""
+        seeds = "one seed" if settings.seeds == 1 else f"{settings.seeds} seeds"
+        yield f"study {settings.study}{part}, scale {settings.scale:g}, {seeds}, {len(self.rows)} points"
+        yield from (f"smaller than that: {limit}" for limit in settings.limits())
+        if settings.seeds > 1:
+            yield "means over seeds with half their 95 % confidence intervals"
+        else:
+            yield "figures of one seed have no interval, so no claim is decided"
+        if self.missing:
+            yield Text(f"incomplete: {self.missing} points are missing", style="bold yellow")
+        for table in self.tables:
+            yield f"\n{table.title}"
+            yield from format_table(table.rows, right=range(1, len(table.rows[0])))
+        if self.tables and settings.study != "gk":  # which compares only waits
+            exception = " The last tables add those of extra messages." if settings.study == "sa" else ""
+            yield f"\n{HEADERS_NOTE}{exception}"
+        if self.tables and settings.study in ("ks", "sa"):
+            yield SENDER_BYTES_NOTE
+        if "base" in claims:
+            yield "\nclaims, at the rates and delays of the base (delays exponential, mean 0.1 s)"
+            yield from format_table([[j.claim, j.verdict, j.figures] for j in claims["base"]])
+        if claims:
+            yield f"\nclaims {'where what the paper does not say is varied' if 'base' in claims else 'by form of PRS'}"
+            names = [j.claim.removeprefix("C-J-") for j in next(iter(claims.values()))]
+            yield from format_table([["", *names], *([g, *(j.verdict for j in found)] for g, found in claims.items())])
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede study claims`."""
+        return STUDY_CLAIMS.document(
+            study=self.settings.study,
+            scale=self.settings.scale,
+            seeds=self.settings.seeds,
+            base_only=self.settings.base_only,
+            limits=self.settings.limits(),
+            missing=self.missing,
+            claims=[{"group": group, **vars(one)} for group, found in self.claims.items() for one in found],
+            tables=[table._asdict() for table in self.tables],
+            exit_code=self.exit_code,
+        )
