@@ -49,6 +49,7 @@ from tests.common.oracles.step_conformance import (
     random_moves,
     without_ghost_update,
 )
+from tests.common.support.finite_counterexamples import has_counterexample
 
 X, Y = 1, 2
 """The process that collects the first messages, and the destination of its link."""
@@ -184,14 +185,10 @@ def test_one_counter_per_destination_would_suffice_for_these_runs(n):
 # The proofs of Theorem 8 depend on their parts.
 
 
-def are_all_proved(conditions):
-    return all(decide(condition, seconds=3).verdict == "proved" for condition in conditions)
-
-
 @pytest.mark.parametrize("part", [pytest.param("collected", marks=pytest.mark.slow), "all_sent"])
 def test_the_induction_fails_without_a_part_of_the_scenario(part, monkeypatch):
     monkeypatch.setattr(ks_chains, part, lambda s: z3.BoolVal(True))
-    assert not are_all_proved(ks_chains.INDUCTION.conditions())
+    assert has_counterexample(ks_chains.INDUCTION.conditions())
 
 
 def drop_hypotheses(condition, *left_out):
@@ -229,14 +226,14 @@ def condition_of(name):
     ],
 )
 def test_a_condition_needs_its_hypothesis(name, left_out):
-    assert are_all_proved([condition_of(name)])
-    assert not are_all_proved([drop_hypotheses(condition_of(name), left_out)])
+    assert decide(condition_of(name)).verdict == "proved"
+    assert has_counterexample([drop_hypotheses(condition_of(name), left_out)])
 
 
 @pytest.mark.slow
 def test_the_proof_needs_the_delivery_guard_of_the_link():
     guard = next(f for name, f in ks_chains.script_facts(ks_chains.S) if name.startswith("y delivers the link when"))
-    assert not are_all_proved([drop_hypotheses(condition_of("T8: what y must know"), guard)])
+    assert has_counterexample([drop_hypotheses(condition_of("T8: what y must know"), guard)])
 
 
 @pytest.mark.parametrize(
@@ -245,7 +242,8 @@ def test_the_proof_needs_the_delivery_guard_of_the_link():
 )
 def test_the_size_bound_needs_its_hypothesis(name, place):
     condition = next(c for c in ks_chains.max_required_facts(Steps()) if c.name == name)
-    assert are_all_proved([condition]) and not are_all_proved([drop_hypotheses(condition, condition.hypotheses[place])])
+    assert decide(condition).verdict == "proved"
+    assert has_counterexample([drop_hypotheses(condition, condition.hypotheses[place])])
 
 
 # Lemma 8: the transition system conforms to the Python model.

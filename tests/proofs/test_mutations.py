@@ -1,8 +1,6 @@
 """Mutation tests of the manual proofs: omitting or miswriting a step of the algorithm must break some condition.
 
-For `QUICK_OMISSIONS` and the listed mutations Z3 must find a counterexample to a condition; a timeout does not count.
-The other omissions and the generated mutants must only stay unproved. They run with `pytest -m sweep
-tests/proofs/test_mutations.py`.
+Z3 must find a counterexample to a condition; a solver that gives up fails the test.
 
 A proof is a list of verification conditions for Z3. A label, such as SND(4), names a step of an algorithm's
 pseudo-code, and an omission leaves that step out of the proof's transition system. A mutant is a proof module with one
@@ -16,28 +14,28 @@ from __future__ import annotations
 
 import pytest
 
-from precede.proofs.catalog import MODULES, THEOREMS
-from precede.proofs.framework.conditions import decide
-from precede.proofs.framework.steps import Steps
+from precede.proofs.catalog import THEOREMS
 from tests.common.fixtures.proof_mutations import BROKEN, EQUIVALENT, SURVEYED
 from tests.common.support.broken_conditions import check_mutant, is_mutant_refuted, is_omission_refuted
 from tests.common.support.finite_counterexamples import ATTEMPTS, has_counterexample
 from tests.common.support.mutated_modules import FILES, mutant_from_edit, mutants
 from tests.common.support.slow_cases import sweep_except
 
-OMISSIONS = [
-    (claim.id, label)
-    for file in MODULES
-    for claim in [c for c in file.THEOREMS if c.steps][:1]
-    for label in claim.steps
-]
-"""Pairs (claim, step), for the first claim of each file that names the steps it needs."""
+
+def group_omissions():
+    """Return the claims that name each step, by (first such claim, step). Claims with equal inductions share a case."""
+    groups = {}
+    for claim in THEOREMS:
+        for label in claim.steps:
+            groups.setdefault((*(one.name for one in claim.rests_on), label), []).append(claim)
+    return {(claims[0].id, label): claims for (*_, label), claims in groups.items()}
+
+
+OMISSIONS = group_omissions()
 QUICK_OMISSIONS = {
     "C-KS-T4": "SND(4)",
     "C-KS-L8": "s1, d3",
     "C-SA-L2": "u1",
-    "C-SA-SZ": "u1",
-    "C-B-1-RST": "s2",
     "C-B-1-BSS": "s1, s2",
     "C-B-1-BSS-groups": "s1",
     "C-B-1-KimKim": "s2",
@@ -46,19 +44,17 @@ QUICK_OMISSIONS = {
     "C-KS-SC-SERIAL-BROADCAST": "s1",
     "C-KS-SC-SERIAL-MULTICAST": "s1",
     "C-KS-SC-SYNC": "d1",
-    "C-KS-SC-ACKS": "s2",
     "C-KS-V4": "removed, told",
-    "H-COVER": "copies",
     "H-EXACT": "1, 2, 4, front",
 }
-"""The steps whose omission must give a counterexample, by claim. The first row says: without the step SND(4) of
-Kshemkalyani and Singhal's algorithm, Z3 must refute a condition in the proof of their Theorem 4."""
+"""The omissions that are tested by default, by claim. The first row says: without the step SND(4) of Kshemkalyani and
+Singhal's algorithm, Z3 must refute a condition in the proof of their Theorem 4."""
 MUTATIONS = [(system, number) for system, edits in BROKEN.items() for number in range(len(edits))]
-REFUTED_OMISSIONS = [(id, label) for id, labels in QUICK_OMISSIONS.items() for label in labels.split(", ")]
+QUICK_CASES = [(id, label) for id, labels in QUICK_OMISSIONS.items() for label in labels.split(", ")]
 
 
 def test_the_quick_omissions_name_existing_steps():
-    assert set(REFUTED_OMISSIONS) <= set(OMISSIONS)
+    assert set(QUICK_CASES) <= set(OMISSIONS)
 
 
 def test_every_listed_mutation_matches_its_source():
@@ -71,24 +67,9 @@ def test_the_conditions_of_a_correct_proof_have_no_counterexample():
     assert not has_counterexample(claim_of("C-B-1-BSS").all_conditions(), ATTEMPTS[:1])
 
 
-@pytest.mark.slow("H-COVER-copies", "C-B-1-RST-s2", "C-KS-SC-ACKS-s2")
-@pytest.mark.parametrize(("id", "label"), REFUTED_OMISSIONS)
-def test_omitting_a_step_of_the_algorithm_gives_a_counterexample(id, label):
-    assert is_omission_refuted(claim_of(id), label)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("id", "label"), [one for one in OMISSIONS if one not in REFUTED_OMISSIONS])
-def test_omitting_any_other_step_leaves_a_condition_unproved(id, label):
-    conditions = claim_of(id).all_conditions(Steps(frozenset({label})))
-    assert any(decide(condition, seconds=2).verdict != "proved" for condition in conditions)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("id", "label"), [(claim.id, label) for claim in THEOREMS for label in claim.steps])
-def test_every_claim_needs_every_step_that_it_names(id, label):
-    conditions = claim_of(id).all_conditions(Steps(frozenset({label})))
-    assert any(decide(condition, seconds=5).verdict != "proved" for condition in conditions)
+@pytest.mark.parametrize(("id", "label"), sweep_except(OMISSIONS, QUICK_CASES))
+def test_omitting_a_step_that_a_claim_names_gives_a_counterexample(id, label):
+    assert [claim.id for claim in OMISSIONS[id, label] if not is_omission_refuted(claim, label)] == []
 
 
 @pytest.mark.parametrize(("system", "number"), sweep_except(MUTATIONS, {("bss", 0)}))

@@ -18,7 +18,7 @@ from precede.proofs.framework.conditions import Condition, decide, find_model
 from precede.proofs.framework.pasts import some_pasts
 from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.theorem import Induction, Theorem
-from tests.common.support.finite_counterexamples import ATTEMPTS, has_counterexample
+from tests.common.support.finite_counterexamples import ATTEMPTS, Attempt, has_counterexample
 from tests.common.support.mutated_modules import Mutant, full_name, install_mutant
 
 Part = Callable[[Steps], Iterable[Condition]]
@@ -82,7 +82,7 @@ def is_mutant_refuted(mutant: Mutant) -> bool:
     return has_counterexample(_changed(before, after.values()))
 
 
-def is_omission_refuted(claim: Theorem, label: str, attempts: Iterable[tuple[int, int]] = ATTEMPTS) -> bool:
+def is_omission_refuted(claim: Theorem, label: str, attempts: Iterable[Attempt] = ATTEMPTS) -> bool:
     """Return whether a verification condition has a counterexample once the algorithm omits this step."""
     # The last induction is usually the algorithm's; earlier ones are about all runs.
     parts = [*(one.conditions for one in reversed(claim.rests_on)), claim.conditions]
@@ -90,7 +90,7 @@ def is_omission_refuted(claim: Theorem, label: str, attempts: Iterable[tuple[int
 
 
 @cache
-def _is_part_refuted(part: Part, label: str, attempt: tuple[int, int]) -> bool:
+def _is_part_refuted(part: Part, label: str, attempt: Attempt) -> bool:
     """Claims that rest on the same induction share this result."""
     return has_counterexample(_changed_by_omission(part, label), [attempt])
 

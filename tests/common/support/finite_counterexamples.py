@@ -10,22 +10,40 @@ import re
 from collections.abc import Iterable
 from itertools import product
 from math import prod
+from typing import NamedTuple
 
 import z3
 
 from precede.proofs.framework.conditions import Condition
 
-ATTEMPTS = ((2, 500_000), (3, 3_000_000), (3, 50_000_000), (2, 50_000_000))
-"""The number of elements of each sort, and Z3's resource limit. Most counterexamples need only the first."""
+
+class Size(NamedTuple):
+    """The number of processes, and of the elements of each other sort."""
+
+    processes: int
+    others: int
+
+
+Attempt = tuple[Size, int]
+
+ATTEMPTS = (
+    (Size(2, 2), 500_000),
+    (Size(3, 3), 3_000_000),
+    (Size(4, 2), 3_000_000),
+    (Size(3, 3), 15_000_000),
+    (Size(3, 3), 50_000_000),
+    (Size(2, 2), 50_000_000),
+)
+"""The sizes to try, each with Z3's resource limit. Most counterexamples need only the first."""
 SET_SORTS = ("Messages", "Copies")
 """The sorts whose elements are sets (in the proof module `histories`). They need an element for each subset."""
 MAX_INSTANCES = 300
 """A quantifier with more instances is left to Z3."""
-_expanded: dict[tuple[int, int, int], tuple[z3.ExprRef, z3.ExprRef]] = {}
+_expanded: dict[tuple[int, Size, int], tuple[z3.ExprRef, z3.ExprRef]] = {}
 """By formula id, size and depth: the formula, which keeps its id alive, and its expansion."""
 
 
-def has_counterexample(conditions: Iterable[Condition], attempts: Iterable[tuple[int, int]] = ATTEMPTS) -> bool:
+def has_counterexample(conditions: Iterable[Condition], attempts: Iterable[Attempt] = ATTEMPTS) -> bool:
     """Return whether Z3 finds a model in which the hypotheses of some condition are true and its goal is false."""
     groups: dict[tuple[int, ...], list[Condition]] = {}
     for condition in conditions:
@@ -34,11 +52,12 @@ def has_counterexample(conditions: Iterable[Condition], attempts: Iterable[tuple
     return any(_has_model(query, size, limit) for size, limit in attempts for query in queries)
 
 
-def _elements(sort: str, size: int) -> list[str]:
-    return [f"{sort}!{k}" for k in range(2**size if sort in SET_SORTS else size)]
+def _elements(sort: str, size: Size) -> list[str]:
+    count = size.processes if sort == "Process" else size.others
+    return [f"{sort}!{k}" for k in range(2**count if sort in SET_SORTS else count)]
 
 
-def _has_model(formulas: Iterable[z3.BoolRef], size: int, resource_limit: int) -> bool:
+def _has_model(formulas: Iterable[z3.BoolRef], size: Size, resource_limit: int) -> bool:
     """Return whether the formulas are satisfiable with each uninterpreted sort replaced by a finite enumeration."""
 
     def enumeration(sort: re.Match[str]) -> str:
@@ -53,7 +72,7 @@ def _has_model(formulas: Iterable[z3.BoolRef], size: int, resource_limit: int) -
     return solver.check() == z3.sat
 
 
-def _expand(formula: z3.ExprRef, size: int, depth: int = 0) -> z3.ExprRef:
+def _expand(formula: z3.ExprRef, size: Size, depth: int = 0) -> z3.ExprRef:
     """Return a formula that is equivalent if each uninterpreted sort S has just the elements S!0, S!1, ...
 
     `depth` counts the enclosing quantifiers. It makes the names of bound variables unique, and the same in every run.
@@ -68,7 +87,7 @@ def _expand(formula: z3.ExprRef, size: int, depth: int = 0) -> z3.ExprRef:
     return _expanded[key][1]
 
 
-def _expand_quantifier(formula: z3.QuantifierRef, size: int, depth: int) -> z3.BoolRef:
+def _expand_quantifier(formula: z3.QuantifierRef, size: Size, depth: int) -> z3.BoolRef:
     """Replace a quantifier over finite sorts by the conjunction or disjunction of its instances."""
     variables = [z3.Const(f"bound!{depth}!{k}", formula.var_sort(k)) for k in range(formula.num_vars())]
     finite = [(one, _elements(one.sort().name(), size)) for one in variables if not z3.is_int(one)]
@@ -82,5 +101,5 @@ def _expand_quantifier(formula: z3.QuantifierRef, size: int, depth: int) -> z3.B
     if not integers:
         return body
     # The instances are redundant. They bound the counters of messages, so that Z3 need not find them itself.
-    values = product(map(z3.IntVal, range(1, size + 2)), repeat=len(integers))
+    values = product(map(z3.IntVal, range(1, size.others + 2)), repeat=len(integers))
     return join(bind(integers, body), *(z3.substitute(body, *zip(integers, some, strict=True)) for some in values))
