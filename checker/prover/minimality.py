@@ -14,307 +14,41 @@ from __future__ import annotations
 import random
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from itertools import permutations
-from typing import Any, NamedTuple
-
-from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
-from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
-from precede.checker.core.semantics.event_text import format_message_id
-from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.search.dispatch import model_check
 from precede.checker.support.errors import UsageError
-from precede.checker.support.formats.proofs import MINIMAL
 from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
-from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
 from precede.models import Fact, Packet, State
-from precede.proofs.minimality.minimal_cut import Cut, Move, SentMessage
-
-Permutation = tuple[int, ...]
-"""The new numbers of the processes 1 to n."""
-
-
-def cut_of_state(processes: int, at: int, past: Past) -> Cut:
-    """Convert the past of a state of process `at` to a run of its own."""
-    sends = (
-        (s.id, SentMessage(s.message.dests, frozenset(b.id for b in s.past.sent), s.past.delivered)) for s in past.sent
-    )
-    return Cut(processes, at, frozenset(sends), past.delivered)
-
-
-def cut_of_copy(processes: int, packet: Packet, past: Past) -> Cut:
-    """Convert the past of a copy, including its send, to a run; `past` is the past before the send."""
-    sender = packet.message.sender
-    number = 1 + max((s.message.number for s in past.sent if s.message.sender == sender), default=0)
-    message = packet.message._replace(number=number)
-    return replace(cut_of_state(processes, sender, past.after_send(message)), copy=((sender, number), packet.to))
-
-
-def is_causally_ordered(cut: Cut) -> bool:
-    """Return whether the deliveries of a past can be made in causal order."""
-    # If d has delivered a message, it must have delivered each one to d in the past of that message.
-    earlier = ((before, d) for message, d in cut.delivered for before in cut.sent[message].known)
-    return all((before, d) in cut.delivered for before, d in earlier if d in cut.sent[before].dests)
-
-
-class PastKey(NamedTuple):
-    """A `Cut` as sorted tuples, which can be compared. Each of `sent` has a message's copies, the messages in its
-    past, and the deliveries in its past. `copy` has one item for a copy, and none for a state."""
-
-    sent: tuple[tuple[tuple[Fact, ...], ...], ...]
-    delivered: tuple[Fact, ...]
-    at: int
-    copy: tuple[Fact, ...]
-
-
-def canonicalise(cut: Cut) -> tuple[PastKey, Permutation]:
-    """Return a key that is equal for pasts that differ only by a permutation, and the permutation that gives it."""
-    return min((_permute_cut(cut, permutation), permutation) for permutation in permutations(cut.process_ids))
-
-
-def _permute_cut(cut: Cut, permutation: Permutation) -> PastKey:
-    """Return the past with its processes renumbered."""
-
-    def permute(some: Iterable[Fact]) -> tuple[Fact, ...]:
-        return tuple(sorted(permute_fact(copy, permutation) for copy in some))
-
-    sent = []
-    for message, sending in cut.sends:
-        sender, _ = message
-        copies = permute((message, d) for d in sending.dests)
-        # Each earlier message is paired with the sender only to have the form of a fact, which `permute` takes.
-        known = permute((earlier, sender) for earlier in sending.known)
-        sent.append((copies, known, permute(sending.delivered)))
-    own_copy = permute([cut.copy] if cut.copy else [])
-    return PastKey(tuple(sorted(sent)), permute(cut.delivered), permutation[cut.at - 1], own_copy)
-
-
-def permute_fact(fact: Fact, permutation: Permutation) -> Fact:
-    """Apply a permutation of the processes to a fact or a copy."""
-    (sender, number), d = fact
-    return (permutation[sender - 1], number), permutation[d - 1]
-
-
-def describe_holder(cut: Cut) -> str:
-    """Describe the state or copy, with its past."""
-    sent = []
-    for message, sending in sorted(cut.sent.items()):
-        receivers = [str(d) for d in sorted(sending.dests) if (message, d) in cut.delivered]
-        deliveries = f" (delivered at {', '.join(receivers)})" if receivers else ""
-        sent.append(f"{format_message_id(message)} to {','.join(map(str, sorted(sending.dests)))}{deliveries}")
-    past = "; ".join(sent) or "nothing"
-    if cut.copy is None:
-        return f"process {cut.at}, in whose past are {past},"
-    message, destination = cut.copy
-    return f"the copy of {format_message_id(message)} to {destination}, with {past},"
-
-
-def describe_continuation(cut: Cut, moves: Iterable[Move]) -> str:
-    """Describe in words the steps that extend a past to a violation of causal order."""
-    sends_by = Counter(sender for sender, _ in cut.sent)
-    steps = []
-    for move in moves:
-        if move.taken is None:
-            sends_by[move.process] += 1
-            message = format_message_id((move.process, sends_by[move.process]))
-            steps.append(f"{move.process} sends {message} to {','.join(map(str, sorted(move.dests)))}")
-        else:
-            steps.append(f"{move.process} delivers {format_message_id(move.taken)}")
-    return ", ".join(steps) + ", against causal order"
-
-
-Facts = frozenset[Fact]
-MISSING, REDUNDANT = "missing", "redundant"
-KINDS = ("states", "copies")
-INTERRUPT = Stopped("an interrupt", StopReason.INTERRUPT)
-"""The value of `MinimalityResult.stopped` after Ctrl-C."""
-
-
-@dataclass(frozen=True)
-class HolderFacts:
-    """The facts that the model stores in one state or copy, with its causal past as a run of its own."""
-
-    cut: Cut
-    facts: Facts
-
-    @property
-    def kind(self) -> str:
-        """Either "states" or "copies"."""
-        return "states" if self.cut.copy is None else "copies"
-
-
-Group = list[tuple[HolderFacts, Permutation]]
-"""Holders whose pasts are equal up to a permutation of the processes, each with its permutation."""
-
-
-@dataclass(frozen=True)
-class WrongFact:
-    """A fact that is redundant or missing. For a missing fact, `continuation` is a run that violates causal order
-    without it; for a redundant one it is empty."""
-
-    held: HolderFacts
-    what: str
-    """Either "missing" or "redundant"."""
-    fact: Fact
-    continuation: tuple[Move, ...] = ()
-
-    @property
-    def explanation(self) -> str:
-        """A description in one sentence."""
-        message, d = self.fact
-        fact = f"that {format_message_id(message)} must still reach {d}"
-        if self.what == REDUNDANT:
-            return f"{describe_holder(self.held.cut)} holds the fact {fact}; without it nothing goes wrong"
-        continuation = describe_continuation(self.held.cut, self.continuation)
-        return f"{describe_holder(self.held.cut)} lacks the fact {fact}; then {continuation}"
-
-
-@dataclass
-class MinimalityResult(JobResult):
-    """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
-
-    calls: ModelCalls
-    bounds: Bounds
-    more: int
-    """The maximum number of sends in a continuation of a past."""
-    held: Counter[str] = field(default_factory=Counter)
-    """The number of distinct states and copies found; `decided` counts those that Z3 examined."""
-    disordered: int = 0
-    """The number of states and copies that were skipped because their past already violates causal order."""
-    decided: Counter[str] = field(default_factory=Counter)
-    pasts: int = 0
-    """The number of distinct pasts, up to permutations of the processes."""
-    pasts_decided: int = 0
-    needed: Counter[str] = field(default_factory=Counter)
-    """The number of facts in the smallest sets. Without any one of them, some continuation violates causal order."""
-    indistinguishable: Counter[str] = field(default_factory=Counter)
-    """The number of needed facts without which no algorithm at all can be correct."""
-    lengths: Counter[int] = field(default_factory=Counter)
-    """A histogram of the lengths of the shortest violating continuations."""
-    sizes: Counter[int] = field(default_factory=Counter)
-    """A histogram of the sizes of the smallest sets, over all states and copies."""
-    not_unique: int = 0
-    """The number of states and copies that have more than one smallest set."""
-    not_required: int = 0
-    """The number of smallest sets that differ from the facts that the paper requires (`Cut.required`)."""
-    wrong: dict[str, WrongFact] = field(default_factory=dict)
-    """For "missing" and for "redundant", the example with the smallest past."""
-    wrong_holders: Counter[str] = field(default_factory=Counter)
-    """The number of states and copies with a "missing" fact, and with a "redundant" one."""
-    questions: int = 0
-    """The number of queries to Z3."""
-    stopped: str | None = None
-    seconds: float = 0.0
-    evaluated: int = 0
-    """The number of examined states and copies with a message in their past. The others can lack no fact."""
-    trace = None
-
-    @property
-    def verdict(self) -> Verdict:
-        """`violated` if the model's facts differ from the smallest set or the theorem is false; else `holds` or
-        `incomplete`."""
-        if any(self.wrong_holders.values()) or self.not_unique or self.not_required:
-            return Verdict.VIOLATED
-        return Verdict.INCOMPLETE if self.why_incomplete else Verdict.HOLDS
-
-    @property
-    def why_incomplete(self) -> str | None:
-        """What stopped the work, or else why it has no evidence; None if it has examined all, and something."""
-        evidence = require_evidence(
-            Verdict.HOLDS, self.evaluated, reason="no examined state or copy has a message in its past",
-            remedy="look at why `send` returns no step",
-        )  # fmt: skip
-        return self.stopped or evidence.note or None
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code, with the same meaning as for `precede check`."""
-        return verdict_exit_code(self.verdict)
-
-    def lines(self) -> Iterator[str | Text]:
-        """Yield the model, the verdict, the table of facts and further statistics."""
-        loaded = self.calls.loaded
-        readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
-        yield f"{loaded.name}: {self.calls.model.title}{', readings ' + readings if readings else ''}"
-        yield self._describe_verdict() + "\n"
-        counts = self.held, self.decided, self.needed, self.indistinguishable
-        rows = [[kind, *(f"{count[kind]:,}" for count in counts)] for kind in KINDS]
-        heading = ["", "distinct", "looked at", "facts needed", "of these by any algorithm"]
-        yield from format_table([heading, *rows], right=(1, 2, 3, 4))
-        yield ""
-        yield from (f"  {line}" for line in self._describe_statistics())
-
-    def _describe_verdict(self) -> str:
-        runs = f"runs of {describe_bounds(self.bounds)}, continued with at most {self.more} more"
-        if self.verdict == Verdict.VIOLATED:
-            ways = [what for what in (MISSING, REDUNDANT) if self.wrong_holders[what]]
-            what = f"facts are {' and '.join(ways)}" if ways else "the smallest sets are not those that are required"
-            return f"violated: {what}; in {runs}"
-        if self.verdict == Verdict.INCOMPLETE:
-            return f"incomplete: {self.why_incomplete}; nothing missing or redundant so far, in {runs}"
-        holds = "the facts are the smallest set that is enough, and the only one"
-        return f"holds within the bound: {holds}; for all {runs}"
-
-    def _describe_statistics(self) -> Iterator[str]:
-        yield f"{self.pasts_decided:,} pasts up to the names of processes, {self.questions:,} queries to Z3"
-        if self.lengths:
-            total, longest = sum(self.lengths.values()), max(self.lengths)
-            yield f"{total:,} continuations, one for each fact that is needed; the longest has {longest} steps"
-        if self.sizes:
-            sizes = ", ".join(f"{size} ({self.sizes[size]:,})" for size in sorted(self.sizes))
-            yield f"sizes of the smallest sets (and how often each occurs): {sizes}"
-        others = f"not the only one: {self.not_unique:,}; not the required set: {self.not_required:,}"
-        yield f"smallest sets that are {others}"
-        if self.disordered:
-            yield f"{self.disordered:,} states and copies after a violation of causal order were left out"
-        for what, wrong in self.wrong.items():
-            yield f"{what}, in {self.wrong_holders[what]:,} states and copies: {wrong.explanation}"
-        yield f"{self.seconds:.1f} s"
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the versioned JSON object that `--json` prints."""
-        return MINIMAL.document(
-            model=self.calls.loaded.name,
-            readings=self.calls.loaded.readings,
-            settings={key: str(value) for key, value in self.calls.loaded.settings.items()},
-            bounds=self.bounds.as_json(),
-            more_sends=self.more,
-            complete=self.why_incomplete is None,
-            stopped=self.why_incomplete,
-            evaluated=self.evaluated,
-            verdict=self.verdict,
-            exit_code=self.exit_code,
-            pasts=self.pasts,
-            pasts_decided=self.pasts_decided,
-            disordered=self.disordered,
-            **{kind: {"count": self.held[kind], "decided": self.decided[kind], "facts": self.needed[kind],
-                      "indistinguishable": self.indistinguishable[kind]} for kind in KINDS},
-            sizes=histogram_json(self.sizes),
-            continuations=histogram_json(self.lengths),
-            not_unique=self.not_unique,
-            not_required=self.not_required,
-            **{what: {"count": self.wrong_holders[what],
-                      "explanation": self.wrong[what].explanation if what in self.wrong else None}
-               for what in (MISSING, REDUNDANT)},
-            questions=self.questions,
-            seconds=round(self.seconds, 3),
-        )  # fmt: skip
-
-
-def histogram_json(counts: Counter[int]) -> dict[str, int]:
-    """Convert a histogram to a JSON object with sorted keys."""
-    return {str(number): counts[number] for number in sorted(counts)}
-
+from precede.proofs.minimality.minimal_cut import Cut
+from .minimality_result import (
+    INTERRUPT,
+    KINDS,
+    MISSING,
+    REDUNDANT,
+    Facts,
+    Group,
+    HolderFacts,
+    MinimalityResult,
+    WrongFact,
+    histogram_json,
+)
+from .past_cuts import (
+    PastKey,
+    canonicalise,
+    cut_of_copy,
+    cut_of_state,
+    is_causally_ordered,
+    permute_fact,
+)
 
 __all__ = [
     "KINDS",

@@ -12,11 +12,10 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent, required_on_copy
-from precede.checker.prover.invariants.base import axioms as clock_axioms
-from precede.checker.prover.invariants.base import templates
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
 from precede.checker.prover.trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER, TO
+from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
 from precede.models import Message
 
 k, t, d = clock_axioms.k, clock_axioms.t, clock_axioms.d
@@ -129,7 +128,7 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
                     == (not facts(clock_axioms.last_missing(k, t)))
                 )
                 assert sample.evaluate(clock_axioms.IN_FIFO_ORDER) == all(q != s.id[0] for q, _ in missing)
-                assert facts(templates.required_on_copy(k, t, d)) == required_on_copy(s, p)
+                assert facts(clock_axioms.required_on_copy(k, t, d)) == required_on_copy(s, p)
                 deliverable_seen.add(not missing)
             # The formulas for the step turn the old counters into those of the real past after it.
             defined = clock_axioms.define_past("state", clock_axioms.PAST_AFTER[step]) | (

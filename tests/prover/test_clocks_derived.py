@@ -11,8 +11,12 @@ its message NUMBER or receives SENDER.NUMBER. A load is unicast, multicast or br
 
 import pytest
 
-from precede.checker.prover.invariants.base import axioms as clock_axioms
-from precede.checker.prover.invariants.base.axioms import (
+from precede.checker.prover.trusted.smt import terms as smt
+from precede.checker.prover.trusted.smt.solver import check_implication
+from precede.checker.prover.trusted.smt.terms import ONE, ZERO, and_, eq, exists, forall, implies, ite, le, not_, or_
+from precede.checker.prover.trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER
+from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
+from precede.checker.prover.trusted.theories.base.axioms import (
     CLOCK,
     COPY_PAST,
     COUNT_TO,
@@ -25,12 +29,8 @@ from precede.checker.prover.invariants.base.axioms import (
     u,
     within,
 )
-from precede.checker.prover.invariants.network import axioms as network_axioms
-from precede.checker.prover.invariants.network.axioms import KNOWN
-from precede.checker.prover.trusted.smt import terms as smt
-from precede.checker.prover.trusted.smt.solver import check_implication
-from precede.checker.prover.trusted.smt.terms import ONE, ZERO, and_, eq, exists, forall, implies, ite, le, not_, or_
-from precede.checker.prover.trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER
+from precede.checker.prover.trusted.theories.network import axioms as network_axioms
+from precede.checker.prover.trusted.theories.network.axioms import KNOWN
 
 P, N = smt.PROCESS, smt.INT
 HAS_SEND = smt.Symbol("the past of q has the send of k.t", (P, P, N), smt.BOOL)

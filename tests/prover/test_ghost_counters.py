@@ -11,15 +11,15 @@ from itertools import product
 import pytest
 
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.invariants.ghost_counters import axioms
-from precede.checker.prover.invariants.ghost_counters.conditions import GhostCondition, GhostConditions
 from precede.checker.prover.invariants.ghost_counters.sampling import KNOWN, PACKETS, GhostObserver
-from precede.checker.prover.invariants.network import axioms as network_axioms
 from precede.checker.prover.invariants.network.sampling import random_events
 from precede.checker.prover.invariants.network.step_evaluation import bind_queue_heads, bind_solutions
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.symexec.algorithm import DEST, NUMBER
 from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
+from precede.checker.prover.trusted.theories.ghost_counters import axioms
+from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostCondition, GhostConditions
+from precede.checker.prover.trusted.theories.network import axioms as network_axioms
 from tests.common.fixtures import provable_signals as signals
 
 NOW, THEN, LATER = map(axioms.counter_symbols, ("now", "then", "later"))

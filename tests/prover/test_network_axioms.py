@@ -9,12 +9,9 @@ from itertools import product
 import pytest
 
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.invariants.base.axioms import CLOCK, COUNT_TO
-from precede.checker.prover.invariants.base.sampling import build_interpretation
-from precede.checker.prover.invariants.network import axioms
-from precede.checker.prover.invariants.network.conditions import NetworkConditions
-from precede.checker.prover.invariants.network.redundant_fields import VARYING
-from precede.checker.prover.invariants.network.sampling import Observer, observe_traffic, random_events
+from precede.checker.prover.invariants.base.interpretations import build_interpretation
+from precede.checker.prover.invariants.network.observer import Observer
+from precede.checker.prover.invariants.network.sampling import observe_traffic, random_events
 from precede.checker.prover.invariants.network.step_evaluation import bind_solutions
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.symexec.algorithm import DEST, NUMBER, SENDER
@@ -22,6 +19,10 @@ from precede.checker.prover.trusted.symexec.batches import BatchInterpreter
 from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.symexec.concrete import tabulate
 from precede.checker.prover.trusted.symexec.protocol import SymbolicProtocol, translate_protocol
+from precede.checker.prover.trusted.theories.base.axioms import CLOCK, COUNT_TO
+from precede.checker.prover.trusted.theories.network import axioms
+from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
+from precede.checker.prover.trusted.theories.network.redundant_fields import VARYING
 from precede.models import Signal
 from tests.common.fixtures import provable_loops, provable_protocols
 

@@ -12,8 +12,9 @@ import pytest
 
 from precede.checker.cli import run
 from precede.checker.prover.invariants import theorem
-from precede.checker.prover.invariants.base import axioms, houdini
+from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.trusted.smt import terms
+from precede.checker.prover.trusted.theories.base import axioms
 from precede.checker.support import formats
 from tests.common.fixtures import provable
 

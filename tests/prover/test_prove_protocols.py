@@ -7,9 +7,9 @@ interpretation of an ambiguous step of a paper. The verdict "open" means neither
 import pytest
 
 from precede import prove
-from precede.checker.prover.invariants.network import axioms
 from precede.checker.prover.trusted.smt import terms
 from precede.checker.prover.trusted.symexec import item_order
+from precede.checker.prover.trusted.theories.network import axioms
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures import provable_protocols as protocols
 

@@ -13,9 +13,10 @@ from precede.checker.cli import run
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.network.sampling import observe_traffic
-from precede.checker.prover.invariants.outcome import CRASH_LEMMA, CRASH_LIVENESS_LEMMA, Outcome
+from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.long_runs import run_long
+from precede.checker.prover.trusted.assumptions import CRASH_LEMMA, CRASH_LIVENESS_LEMMA
 from precede.checker.prover.trusted.symexec.protocol import Traffic
 from precede.checker.prover.trusted.symexec.values import Unsupported
 from precede.checker.support.errors import UsageError

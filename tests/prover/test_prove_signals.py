@@ -11,12 +11,11 @@ import pytest
 from precede import prove
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
-from precede.checker.prover.invariants.base.candidates import Conjunct
-from precede.checker.prover.invariants.base.conditions import SYSTEM
 from precede.checker.prover.trusted.smt import terms
 from precede.checker.prover.trusted.symexec import recursion
 from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.theories.theory import SYSTEM, Conjunct
 from precede.models import Signal, Step
 from precede.models.sa import SA
 from precede.models.serialised_broadcast import SerialisedBroadcast

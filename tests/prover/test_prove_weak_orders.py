@@ -13,10 +13,10 @@ from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.strategies import choose_strategies
-from precede.checker.prover.invariants.weak_order import axioms
 from precede.checker.prover.invariants.weak_order.sampling import sample_weak
 from precede.checker.prover.trusted.smt import terms
 from precede.checker.prover.trusted.symexec.algorithm import translate_direct
+from precede.checker.prover.trusted.theories.weak_order import axioms
 from precede.checker.support.errors import ModelError, UsageError
 from tests.common.fixtures import provable_semantic as own
 

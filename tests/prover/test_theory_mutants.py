@@ -12,21 +12,14 @@ import pytest
 
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
-from precede.checker.prover.invariants.base.conditions import DirectConditions
-from precede.checker.prover.invariants.base.event_clocks import EventClockStrategy, EventConditions
+from precede.checker.prover.invariants.base.causal_pasts import CausalPastStrategy
+from precede.checker.prover.invariants.base.event_clocks import EventClockStrategy
 from precede.checker.prover.invariants.base.strategy import Strategy
-from precede.checker.prover.invariants.ghost_counters.conditions import GhostConditions
 from precede.checker.prover.invariants.ghost_counters.strategy import GhostCounterStrategy
-from precede.checker.prover.invariants.network.conditions import NetworkConditions
+from precede.checker.prover.invariants.network.strategy import DeltaStrategy, NetworkStrategy
 from precede.checker.prover.invariants.outcome import Outcome
-from precede.checker.prover.invariants.strategies import (
-    CausalPastStrategy,
-    DeltaStrategy,
-    NetworkStrategy,
-    WeakOrderStrategy,
-    choose_strategies,
-)
-from precede.checker.prover.invariants.weak_order.conditions import WeakConditions
+from precede.checker.prover.invariants.strategies import choose_strategies
+from precede.checker.prover.invariants.weak_order.strategy import WeakOrderStrategy
 from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.trusted.symexec.algorithm import translate_direct
 from precede.checker.prover.trusted.symexec.batches import BatchInterpreter
@@ -34,6 +27,11 @@ from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_l
 from precede.checker.prover.trusted.symexec.delta_encoding import add_decoded_values
 from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.symexec.protocol import translate_protocol
+from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
+from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
+from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
+from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
+from precede.checker.prover.trusted.theories.weak_order.conditions import WeakConditions
 from precede.models.catalog import CATALOG
 from tests.common.fixtures.provable_loops import Walrus
 from tests.common.support.mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on

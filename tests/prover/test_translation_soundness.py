@@ -15,13 +15,13 @@ import pytest
 
 from precede.checker.core.loading import load_model
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.invariants.base.user_properties import translate_property
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.solver import is_valid
 from precede.checker.prover.trusted.symexec.algorithm import CONTROL, NUMBER, translate_direct
 from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.symexec.interpreter import Interpreter
 from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.theories.user_properties import translate_property
 from precede.models import Message
 from tests.common.fixtures.python_programs import LOOPS, MODEL, PRELUDE, function_source
 from tests.common.oracles.cpython_comparison import compare_function, compare_model, load

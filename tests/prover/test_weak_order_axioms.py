@@ -17,13 +17,14 @@ import pytest
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
-from precede.checker.prover.invariants.base import axioms as clock_axioms
-from precede.checker.prover.invariants.weak_order import axioms as weak
-from precede.checker.prover.invariants.weak_order.conditions import WAIT_RULES
-from precede.checker.prover.invariants.weak_order.sampling import EventGraph, InterpretationBuilder
+from precede.checker.prover.invariants.weak_order.event_graph import EventGraph
+from precede.checker.prover.invariants.weak_order.interpretations import InterpretationBuilder
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
 from precede.checker.prover.trusted.symexec.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, translate_direct
+from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
+from precede.checker.prover.trusted.theories.weak_order import axioms as weak
+from precede.checker.prover.trusted.theories.weak_order.conditions import WAIT_RULES
 from precede.models import Model, Packet, Step
 
 k, t = clock_axioms.k, clock_axioms.t

@@ -36,23 +36,28 @@ from precede.checker.support.progress import format_progress
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason
 from precede.checker.support.verdicts import Verdict, require_evidence, worst_exit_code
 from precede.proofs.framework.solver import defer_signals
-from ..long_runs import STUCK_CALL, run_long
+from ..long_runs import run_long
+from ..long_runs.result import STUCK_CALL
 from ..smtlib import Query, render_terms
+from ..trusted.proof_checker import InvalidProof, ProofChecker
+from ..trusted.requirements import PROVABLE, require_provable, translate_requirements
 from ..trusted.symexec import hypotheses
 from ..trusted.symexec.algorithm import CONTROL, STATE
 from ..trusted.symexec.bookkeeping import Bookkeeping, ignoring_bookkeeping
 from ..trusted.symexec.obstacles import add_other_obstacles
 from ..trusted.symexec.protocol import SymbolicProtocol
 from ..trusted.symexec.values import FieldIsUsed, Unsupported
-from .base import user_properties
-from .base.candidates import Conjunct
-from .base.conditions import Condition, Theory
+from ..trusted.theories import user_properties
+from ..trusted.theories.theory import Condition, Conjunct, Theory
+from ..trusted.verdict import SignalCoverage, check_signals
+from .base.houdini import InvariantSearch
 from .base.sampling import Samples
 from .base.strategy import Strategy
-from .outcome import INTERNAL_ERROR, NEEDS_CAUSAL_ORDER, Outcome
-from .strategies import OrderFreeStrategy, choose_strategies
+from .order_free import OrderFreeStrategy
+from .outcome import NEEDS_CAUSAL_ORDER, Outcome
+from .report import INTERNAL_ERROR
+from .strategies import choose_strategies
 
-PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality", "Agreement", "FifoOrder")
 NEED_TERMINATION = ("Delivery", "Agreement", "NoNeedlessDelay")
 """The properties that are false of a model whose call does not return."""
 NOT_FOR_SIGNALS = (
@@ -96,16 +101,7 @@ def prove_model(
     `effort` multiplies Z3's resource limits. After `seconds`, or at Ctrl-C, the outcome is open. Raises UsageError for
     assumptions or properties that no proof covers, and the errors of a model or a property.
     """
-    bounds = problem.bounds
-    if bounds.duplicates or bounds.losses or bounds.restarts:
-        raise UsageError("a proof covers no faults other than crashes: use `precede check`")
-    if bounds.self_addressed != "forbidden" or bounds.groups or problem.scenario:
-        raise UsageError("a proof covers no groups, scenarios or messages to oneself: use `precede check`")
-    for name in problem.properties:
-        if isinstance(name, str) and name not in PROVABLE:
-            raise UsageError(f"{name} cannot be proved: choose among {', '.join(PROVABLE)} with --property")
-    if problem.calls.model.semantic and "Minimality" in problem.properties:
-        raise UsageError("Minimality cannot be proved under semantic order: name other properties with --property")
+    require_provable(problem)
     if "CausalOrder" in (*problem.calls.model.claims, *problem.properties):  # it comes first, as others rely on it
         problem = replace(problem, properties=tuple(dict.fromkeys(("CausalOrder", *problem.properties))))
     outcome, started = Outcome(problem, seeds), time.monotonic()
@@ -156,7 +152,7 @@ def _explain_missing_goals(name: str, bounds: Bounds, strategy: Strategy[Any]) -
 
 def _export_query(theory: Theory, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
     """Return a verification condition as a query that `--smt2` can write."""
-    usable = [conjunct for conjunct in conjuncts if conjunct.holder in condition.holders]
+    usable = condition.select_usable(conjuncts)
     name = f"{condition.step}: {condition.text}"
     return Query(name, verdict, lambda: render_terms(*theory.build_query(condition, usable)))
 
@@ -358,14 +354,14 @@ class _ProofAttempt:
         for item in self.problem.properties:
             if isinstance(item, str) or not item.covers_signals or item.name not in outcome.proved:
                 continue
-            fails_on_signals = outcome.skipped[item.name] and not outcome.long_runs.judged_signals[item.name]
-            if item.is_about_messages or fails_on_signals:
-                outcome.only_for_copies.append(item.name)
-                continue
+            always_raised = bool(outcome.skipped[item.name]) and not outcome.long_runs.judged_signals[item.name]
             with defer_signals():
-                if not user_properties.holds_of_all_signals(item, self.loaded.model, protocol):
-                    outcome.proved.remove(item.name)
-                    outcome.reasons[item.name] = NOT_FOR_SIGNALS
+                coverage = check_signals(item, self.loaded.model, protocol, always_raised)
+            if coverage is SignalCoverage.ONLY_COPIES:
+                outcome.only_for_copies.append(item.name)
+            elif coverage is SignalCoverage.OPEN:
+                outcome.proved.remove(item.name)
+                outcome.reasons[item.name] = NOT_FOR_SIGNALS
 
     def _check_samples(self, samples: Samples) -> bool:
         """Record the statistics of the random runs; return False if one of them violates a property."""
@@ -381,45 +377,46 @@ class _ProofAttempt:
 
     def _prove_by_induction(self, strategy: Strategy[Any], samples: Samples) -> tuple[list[str], list[Conjunct]]:
         """Search for the invariant; return the properties and the lemma that Z3 proves, and their joint invariant."""
-        outcome, model = self.outcome, self.loaded.model
-        user_written = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
-        required = {p.name: [strategy.translate_property(p)] for p in user_written}
-        hints = [conjunct for (conjunct,) in required.values()]
-        if "Minimality" in outcome.names and self.problem.calls.has_facts():
-            required["Minimality"] = user_properties.minimality_conjuncts(model, strategy.encoding)
-        search = strategy.create_search(samples, hints, self.effort, self.deadline)
+        outcome = self.outcome
+        requirements = translate_requirements(self.problem, self.hints, strategy.encoding, strategy.is_weak_order)
+        search = strategy.create_search(samples, requirements.hints, self.effort, self.deadline)
+        checker = ProofChecker(self.problem, requirements, search.solver, outcome.seeds)
         outcome.notes, outcome.lemmas = strategy.notes, [*strategy.lemmas, *sorted(hypotheses.assumed)]
         outcome.lost, outcome.guessed = search.dropped, search.candidates()
-        proved, conjuncts, proved_conditions = [], list[Conjunct](), outcome.uses
         queries: dict[Condition, Query] = {}
-        lemma = ["CausalOrder"] if strategy.assumes_causal_order else []
-        with defer_signals():
-            for name in dict.fromkeys((*lemma, *outcome.names)):
-                goals = search.conditions.goals_of(name, self.bounds)
-                if goals is None and name not in required:
-                    outcome.reasons[name] = _explain_missing_goals(name, self.bounds, strategy)
-                    continue
-                proof = search.find_invariant(goals or (), required.get(name, ()))
-                if failed := proof.failed or search.recheck(proof, goals or (), outcome.seeds):
-                    outcome.reasons[name] = f"could not prove at {failed.where} that {failed.text}"
-                    outcome.hit_limit |= search.has_hit_limit(failed)
-                    outcome.rewrite = strategy.suggest_rewrite()
-                    queries.setdefault(failed, _export_query(search.conditions, failed, search.candidates(), "open"))
-                    if name == "CausalOrder":
-                        break
-                else:
-                    proved.append(name)
-                    conjuncts += proof.conjuncts
-                    proved_conditions |= proof.uses
-                    queries |= {
-                        c: _export_query(search.conditions, c, search.confirmed[c], "proved") for c in proof.uses
-                    }
-            if proved and search.is_vacuous(conjuncts):
-                outcome.stopped, proved = f"the hypotheses of the proof contradict each other; {INTERNAL_ERROR}", []
-        outcome.conditions, outcome.hard = len(proved_conditions), len(proved_conditions.keys() & search.hard)
+        try:
+            with defer_signals():
+                self._prove_each_property(strategy, search, checker, queries)
+                proved = checker.conclude()
+        except InvalidProof as error:
+            outcome.stopped, proved = f"{error}; {INTERNAL_ERROR}", []
+        outcome.conditions, outcome.hard = len(outcome.uses), len(outcome.uses.keys() & checker.hard)
         outcome.queries = list(queries.values())
-        order = [*search.candidates(), *conjuncts]
-        return proved, sorted(set(conjuncts), key=order.index)
+        order = [*search.candidates(), *checker.invariant]
+        return proved, sorted(set(checker.invariant), key=order.index)
+
+    def _prove_each_property(
+        self, strategy: Strategy[Any], search: InvariantSearch, checker: ProofChecker, queries: dict[Condition, Query]
+    ) -> None:
+        """Let the search propose an invariant for each property, and the checker judge it. Fill in `queries`."""
+        outcome, theory = self.outcome, search.conditions
+        for name in checker.names:
+            target = checker.target_of(name)
+            if target is None:
+                outcome.reasons[name] = _explain_missing_goals(name, self.bounds, strategy)
+                continue
+            proof = search.find_invariant(target.goals, target.conjuncts)
+            failed = proof.failed or checker.check(name, proof.conjuncts, proof.uses)
+            if failed is None:
+                outcome.uses |= proof.uses
+                queries |= {one: _export_query(theory, one, checker.confirmed[one], "proved") for one in proof.uses}
+                continue
+            outcome.reasons[name] = f"could not prove at {failed.where} that {failed.text}"
+            outcome.hit_limit |= search.has_hit_limit(failed)
+            outcome.rewrite = strategy.suggest_rewrite()
+            queries.setdefault(failed, _export_query(theory, failed, search.candidates(), "open"))
+            if name == "CausalOrder":  # the other properties rely on it
+                return
 
     def _recheck_by_exploration(self, strategy: Strategy[Any], conjuncts: list[Conjunct]) -> bool:
         """Evaluate the invariant on the Python model in every run within the bound, without Z3 or the translation."""

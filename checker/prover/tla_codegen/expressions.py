@@ -10,18 +10,15 @@ collection is a union of *branches*, each a comprehension {item : bound variable
 
 from __future__ import annotations
 
-import json
 import re
-from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from itertools import count
-from textwrap import indent
 from typing import Any, NamedTuple
 
 from precede.checker.tlc.cross_check.custom_specs import variable_name
 from precede.models import Message
 from ..trusted.smt import terms as smt
 from ..trusted.smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
-from ..trusted.symexec import shapes
 from ..trusted.symexec.algorithm import NUMBER, STATE
 from ..trusted.symexec.item_order import HeadChoice
 from ..trusted.symexec.operators import UNKNOWN_KEYS, default_value, is_defaultdict
@@ -31,9 +28,7 @@ from ..trusted.symexec.shapes import (
     Fields,
     Fixed,
     Padded,
-    Scalar,
     Shape,
-    Vector,
     arbitrary_value,
     field_names,
     to_cells,
@@ -42,157 +37,24 @@ from ..trusted.symexec.values import (
     LOGGER,
     SEQUENCES,
     Branch,
-    EnumWord,
     Maybe,
     SymCollection,
     SymString,
     SymTuple,
     Unsupported,
     Value,
-    Words,
     equal,
     filter_branches,
     to_bool,
     unpad,
     value_of,
 )
+from .accesses import format_access, key_expressions
+from .layout import enclose, format_offset, format_record, join_with, lay_out, quote, selectors
 
-WIDTH = 72
 MAX_INLINE_OPERATORS = 16
 """A larger subterm gets a name in a LET. Terms share subterms, so writing all out could take exponential space."""
 DEFAULTDICT_ERROR = "TLA+ cannot follow the keys that reading adds to a defaultdict", "use a Counter, or dict.get"
-
-
-def quote(text: str | None) -> str:
-    """Format a string, or None, as a TLA+ string. A member of an IntEnum or a StrEnum is its value."""
-    if isinstance(text, EnumWord) and isinstance(text.member, int | str):
-        return str(int(text.member)) if isinstance(text.member, int) else quote(str(text.member.value))
-    return json.dumps("none" if text is None else text)
-
-
-def lay_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
-    """Put the parts after the head: on one line if that is short, and else indented below it."""
-    line = " ".join((head, *parts)) + tail
-    fits = len(line) <= WIDTH and "\n" not in line
-    return line if fits else "\n".join((head, *(indent(p, by) for p in parts))) + tail
-
-
-def enclose(left: str, text: str, right: str) -> str:
-    """Put the text between two delimiters, with its lines aligned."""
-    return left + text.replace("\n", "\n" + " " * len(left)) + right
-
-
-def join_with(operator: str, parts: Sequence[str]) -> str:
-    """Join the parts. The operator ends a line, because TLA+ reads a leading one as the bullet of a list."""
-    return lay_out(*(part + operator for part in parts[:-1]), parts[-1], by="") if parts else ""
-
-
-def format_record(kind: Any, parts: Sequence[str]) -> str:
-    """Format a record, or a tuple if the type has no named fields."""
-    if names := field_names(kind):
-        if other := next((name for name in names if not re.fullmatch(r"\w*[^\W\d_]\w*", name, re.ASCII)), None):
-            raise Unsupported(f"{other!r} is no name of a field in TLA+", "use letters, digits and underscores")
-        return enclose("[", join_with(",", [lay_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
-    return enclose("<<", join_with(",", parts), ">>")
-
-
-def selectors(shape: Fields) -> list[str]:
-    """Return the suffix that selects each part of a tuple or a record, such as `.name` or `[1]`."""
-    return [f".{name}" for name in field_names(shape.kind)] or [f"[{i + 1}]" for i in range(len(shape.parts))]
-
-
-def format_offset(text: str, offset: int) -> str:
-    """Format `text + offset`."""
-    return f"({text} {'+' if offset > 0 else '-'} {abs(offset)})" if offset else text
-
-
-def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: Any) -> str:
-    """Format the function application `read` as an access to the TLA+ value `text` with this path and shape.
-
-    It descends through the shape, and adds one selector to `text` at each level. `args` yields the formatted
-    arguments of `read`; a vector takes one as its index, and a collection takes those of its key.
-    """
-    if isinstance(shape, Scalar):
-        return format_offset(text, -shape.offset)
-    if isinstance(shape, Vector):
-        return format_access(read, args, path, f"{text}[{next(args)}]", shape.item)
-    if isinstance(shape, Fields) and shape.kind is Maybe:  # TLC refuses to compare a number with a string
-        is_present = f'ToString({text}) # ToString("none")'
-        if read.data.name == f"{path}.test":
-            return is_present
-        _, present = shape.parts
-        inside = format_access(read, args, f"{path}.value", text, present)
-        return f"(IF {is_present} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
-    if isinstance(shape, Fields) and isinstance(shape.kind, Words):
-        _, _, word_index = read.data.name.rpartition(".")
-        return f"{text} = {quote(shape.kind[int(word_index)])}"
-    if isinstance(shape, Fields) and shape.kind is Padded:
-        first, rest = shape.parts
-        if read.data.name.startswith(f"{path}.first"):
-            return format_access(read, args, f"{path}.first", f"{text}[1]", first)
-        return format_access(read, args, f"{path}.rest", f"Tail({text})", rest)
-    if isinstance(shape, Fields):
-        for (inner, part), selector in zip(shape.with_paths(path), selectors(shape), strict=True):
-            if f"{read.data.name}.".startswith(f"{inner}."):
-                return format_access(read, args, inner, text + selector, part)
-    assert isinstance(shape, Entries)
-    return _format_entry_access(read, args, path, text, shape)
-
-
-def _format_entry_access(read: Term, args: Iterator[str], path: str, text: str, shape: Entries) -> str:
-    """Do the work of `format_access` for a set, a dict or a queue: test for a key, or read a part of its entry.
-
-    `args` yields the key. If that is the whole entry, the result is a test of membership. Otherwise it searches for
-    an entry whose fields match the key.
-    """
-    if shape.kind is tuple and read.data.name == f"{path}.ahead":  # two keys: is the first at an earlier position?
-        fields = [x for position in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{position}]")]
-        have_keys = "".join(f" /\\ {field} = {next(args)}" for field in fields)
-        return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{have_keys}"
-    text = f"Range({text})" if shape.kind in (tuple, sorted) else text
-    entry = "entry" + "_" * path.count(".entry")  # nested collections need different bound names
-    keyed = shape.item
-    if shape.kind is dict:  # an entry is a pair, whose second part does not belong to the key
-        assert isinstance(shape.item, Fields)
-        key_shape, _ = shape.item.parts
-        keyed = Fields(tuple, (key_shape, Fixed(None)))
-    tests: list[tuple[str, str]] = []
-    if full_key := _format_key(keyed, entry, args, tests.append):
-        return f"{full_key} \\in {text}"
-    matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
-    if read.data.name == path:
-        return f"\\E {entry} \\in {text} : {matches}"
-    inside = format_access(read, args, f"{path}.entry", entry, shapes.non_key_shape(shape))
-    if read.sort == BOOL:
-        return f"\\E {entry} \\in {text} : {matches} /\\ {inside}"
-    # Greatest takes the number from the matching entry. Unlike CHOOSE, it also has a value if no entry matches.
-    return f"Greatest({{{inside} : {entry} \\in {{{entry} \\in {text} : {matches}}}}})"
-
-
-def key_expressions(shape: Shape | None, text: str) -> Iterator[str]:
-    """Yield the expressions for the key of the entry `text`."""
-    if isinstance(shape, Scalar):
-        yield format_offset(text, -shape.offset)
-    elif isinstance(shape, Fields) and shape.kind is not Padded:
-        for part, selector in zip(shape.parts, selectors(shape), strict=True):
-            yield from key_expressions(part, text + selector)
-
-
-def _format_key(shape: Any, text: str, args: Iterator[str], require: Callable[[tuple[str, str]], None]) -> str | None:
-    """Format the entry (or part of one) with the key `args`, such as `<<k, t>>`. If it has more than its key, return
-    None, and pass to `require` each pair (access within `text`, required value)."""
-    if isinstance(shape, Scalar):
-        return format_offset(next(args), shape.offset)
-    if not isinstance(shape, Fields) or shape.kind is Padded:
-        return None
-    fields = zip(selectors(shape), shape.parts, strict=True)
-    parts = {text + s: _format_key(part, text + s, args, require) for s, part in fields}
-    known = {left: right for left, right in parts.items() if right}
-    if len(known) == len(parts):
-        return format_record(shape.kind, list(known.values()))
-    for piece in known.items():
-        require(piece)
-    return None
 
 
 DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN", smt.GROUP: "(SUBSET Procs)"}

@@ -8,9 +8,9 @@ from collections import defaultdict
 from contextlib import suppress
 from functools import cache
 
-from precede.checker.prover.invariants.base.houdini import RESOURCE_LIMITS
+from precede.checker.prover.invariants.network.small_scope import SmallScope
+from precede.checker.prover.trusted.condition_solver import RESOURCE_LIMITS
 from precede.checker.prover.trusted.smt import terms
-from precede.checker.prover.trusted.smt.small_scope import SmallScope
 from precede.checker.prover.trusted.smt.solver import check_implication
 from precede.proofs.framework.solver import Undecided
 

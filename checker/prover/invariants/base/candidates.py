@@ -9,7 +9,6 @@ messages of k". If no template fits exactly, a few bounds ("V[k] is at most ..."
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Iterator
-from dataclasses import dataclass
 from random import Random
 from typing import Any, NamedTuple
 
@@ -18,26 +17,15 @@ import numpy as np
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, compile_term, holds_in_all
 from ...trusted.smt.terms import BOOL, INT, PROCESS, Term
+from ...trusted.theories.slots import Slot
+from ...trusted.theories.theory import Conjunct
 from . import templates
-from .templates import Slot, Template
+from .templates import Template
 
 SAMPLE_POINTS = 700
 """The number of sample points at which the templates of a slot are evaluated."""
 MARGIN = 20
 """How far from its sampled value a number without a bound is taken to range, so that the gain of a bound is finite."""
-
-
-@dataclass(frozen=True)
-class Conjunct:
-    """A conjunct of an invariant, with its description. `holder` says if it is about every state or every copy."""
-
-    holder: str
-    formula: Term
-    text: str
-    template: Term | None = None
-    """For a generated candidate, its statement without the restriction to some indices, such as k = d."""
-    doubtful: bool = False
-    """Whether it is a mere bound, for some indices only. These often hold in the samples by chance and seldom help."""
 
 
 class Bound(NamedTuple):
@@ -114,7 +102,7 @@ class CandidateGenerator:
         for case, region in self.cases:
             if region.any() and holds[region].all():
                 formula = smt.forall(slot.symbol.axes, smt.implies(smt.and_(slot.present, case.term), term))
-                is_doubtful = bool(case.text) and term.op != "="
+                is_doubtful = case.term is not smt.TRUE and term.op != "="
                 yield Restricted(Conjunct(slot.holder, formula, case.text + text, term, is_doubtful), region)
 
     def _check_statement(self, template: Template) -> list[Restricted]:

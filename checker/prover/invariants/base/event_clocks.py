@@ -18,51 +18,16 @@ from precede.proofs.framework.solver import defer_signals
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation
 from ...trusted.smt.solver import is_valid
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, SymbolicAlgorithm
-from . import axioms
-from .axioms import CLOCK, d, k
-from .candidates import Conjunct
-from .conditions import DirectConditions
+from ...trusted.symexec.algorithm import CONTROL, ME, STATE, Action, SymbolicAlgorithm
+from ...trusted.theories.base import axioms
+from ...trusted.theories.base.event_clocks import EventConditions, ignores_message_numbers
+from ...trusted.theories.theory import Conjunct
 from .houdini import InvariantSearch
-from .sampling import Samples, build_interpretation, sample_direct
+from .interpretations import build_interpretation
+from .sampling import Samples, sample_direct
 from .strategy import Strategy
 
 NOTE = "each delivery counts as one more message of its process, to nobody: so a count of messages is one of events"
-_PAST_AFTER_DELIVERY = axioms.PAST_AFTER["receive"]
-_NEXT_NUMBER = smt.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
-
-
-def counts_events(algorithm: SymbolicAlgorithm) -> bool:
-    """Return whether a counter of the state grows in every step, and message numbers serve only as identifiers."""
-    for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
-        # NUMBER may occur only to ask where this message goes. Replacing those questions must make it disappear.
-        *_, destination = DEST.axes
-        any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(destination)}
-        for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
-            reads_other_message = any(read.args[:2] != (sender, NUMBER) for read in smt.find_applications(term, [DEST]))
-            if reads_other_message or NUMBER in smt.expand(term, any_dests).free:
-                return False
-    with defer_signals():
-        # The counters, or own items of vectors, that the step provably increases.
-        grown_by_send, grown_by_receipt = (
-            {
-                x.symbol for x in action.cells if x.symbol.sort == smt.INT and x.symbol.takes in ((), (smt.PROCESS,))
-                if is_valid(smt.substitute(smt.lt(x.symbol(*x.symbol.axes), x.value), dict.fromkeys(x.symbol.axes, ME)))
-            }
-            for action in (algorithm.send, algorithm.receive)
-        )  # fmt: skip
-    return bool(grown_by_send & grown_by_receipt)
-
-
-class EventConditions(DirectConditions):
-    """Verification conditions in which a receipt is the delivery followed by the send to nobody."""
-
-    pasts = axioms.PAST_AFTER | {"receive": _PAST_AFTER_DELIVERY.after_send(ME, _NEXT_NUMBER)}
-    at_delivery = (
-        axioms.DELIVERABLE,
-        smt.forall([d], smt.not_(DEST(ME, _NEXT_NUMBER, d))),
-        smt.forall([k], smt.eq(CLOCK(ME, _NEXT_NUMBER, k), _PAST_AFTER_DELIVERY.known(k))),
-    )
 
 
 def _renumber_message(message: Message, before: Past) -> Message:
@@ -117,3 +82,23 @@ class EventClockStrategy(Strategy[SymbolicAlgorithm]):
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
         """Build the interpretation of a state or a copy, with messages numbered as events."""
         return [interpret_with_events(self.encoding, self.bounds.processes, **subject)]
+
+
+def counts_events(algorithm: SymbolicAlgorithm) -> bool:
+    """Return whether the model does not read message numbers, and a counter of its state grows in every step."""
+    if not ignores_message_numbers(algorithm):
+        return False
+    with defer_signals():
+        return not _growing_counters(algorithm.send).isdisjoint(_growing_counters(algorithm.receive))
+
+
+def _growing_counters(action: Action) -> set[smt.Symbol]:
+    """Return the counters that the step provably increases. For a vector, the process's own item counts."""
+    found = set()
+    for cell in action.cells:
+        counter = cell.symbol
+        if counter.sort == smt.INT and counter.takes in ((), (smt.PROCESS,)):
+            grows = smt.lt(counter(*counter.axes), cell.value)
+            if is_valid(smt.substitute(grows, dict.fromkeys(counter.axes, ME))):
+                found.add(counter)
+    return found

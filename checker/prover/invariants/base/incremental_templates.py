@@ -15,9 +15,10 @@ from ...trusted.smt.evaluation import Interpretation, holds_in_all
 from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, forall, implies, lt
 from ...trusted.symexec.algorithm import CONTROL, ME, SENDER, STATE, TO
 from ...trusted.symexec.shapes import Shape
-from .axioms import CLOCK, COPY_PAST, COUNT_TO, LATEST, STATE_PAST, SymbolicPast, maximum
-from .candidates import Conjunct
-from .templates import PASTS, Slot, find_slots
+from ...trusted.theories.base.axioms import CLOCK, COPY_PAST, COUNT_TO, LATEST, STATE_PAST, SymbolicPast, maximum
+from ...trusted.theories.slots import Slot, find_slots
+from ...trusted.theories.theory import Conjunct
+from .templates import PASTS
 
 MEASURES: dict[str, Callable[..., Term]] = {
     "the count of {known} messages of {k}": lambda k, t, d: t,

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
 from random import Random
 from typing import Any
 
@@ -23,100 +22,23 @@ from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
 from ...trusted.smt.evaluation import Interpretation, Tables
-from ...trusted.smt.terms import INT, Term
-from ...trusted.smt.vectorised import InterpretationBatch
 from ...trusted.symexec.algorithm import (
     CONTROL,
     DEPENDS_ON,
-    DEST,
-    ME,
-    NUMBER,
-    SENDER,
     STATE,
     TO,
     Action,
     SymbolicAlgorithm,
 )
 from ...trusted.symexec.concrete import ValueReader, tabulate, to_immutable
-from ...trusted.symexec.protocol import SymbolicProtocol
 from ...trusted.symexec.rewrite_advice import violated_obligation
-from ...trusted.symexec.shapes import has_groups
 from ...trusted.symexec.values import Unsupported
-from . import axioms
-from .axioms import CLOCK, COUNT_TO, LATEST, past_symbols
+from .interpretations import build_interpretation, count_by_sender
+from .vectorised import InterpretationBatch
 
 COMPARED_RUNS = ((2, 6), *((3, 9), (4, 10)) * 4, (5, 10), (6, 8))
 RUNS = (*COMPARED_RUNS, *((3, 14), (4, 16), (4, 16)) * 6)
 """The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
-
-
-def build_interpretation(
-    algorithm: SymbolicAlgorithm | SymbolicProtocol, processes: int, state: tuple[int, Any, Past] | None = None,
-    copy: tuple[Packet, Past] | None = None, sent: Message | None = None, results: Tables | None = None,
-) -> Interpretation:  # fmt: skip
-    """Build the interpretation of a process with its state and past, of a copy with the past of its send, or both.
-
-    `sent` is a message that the process is about to send. Quantifiers also range over the numbers in `results`.
-    """
-    everyone = range(1, processes + 1)
-    tables: Tables = {DEST: {}, CLOCK: {}, LATEST: {}, COUNT_TO: {}}
-    variables: dict[Term, int] = {}
-    pasts: dict[Message, Past] = {}
-    if state is not None:
-        process, value, past = state
-        variables[ME] = process
-        tabulate(algorithm.state, value, STATE, tables)
-        tables |= _tabulate_past(STATE, past, process)
-        pasts |= {one.message: one.past for one in past.sent}
-        if sent is not None:
-            pasts[sent], variables[NUMBER] = past, sent.number
-    if copy is not None:
-        packet, past = copy
-        variables |= {SENDER: packet.message.sender, NUMBER: packet.message.number, TO: packet.to}
-        tabulate(algorithm.control, packet.control, CONTROL, tables)
-        tables |= _tabulate_past(CONTROL, past, packet.message.sender)
-        pasts |= {one.message: one.past for one in past.sent} | {packet.message: past}
-    for message in sorted(pasts):
-        (k, t, dests), before = message, count_by_sender(pasts[message])
-        for d in everyone:
-            tables[DEST][k, t, d] = d in dests
-            tables[CLOCK][k, t, d] = before.get((d,), 0)
-            tables[LATEST][k, t, d] = t if d in dests else tables[LATEST].get((k, t - 1, d), 0)
-            tables[COUNT_TO][k, t, d] = tables[COUNT_TO].get((k, t - 1, d), 0) + (1 if d in dests else 0)
-    if has_groups(algorithm.state, algorithm.control):
-        tables |= axioms.tabulate_counters(pasts)
-    numbers = sorted({0} | collect_integers(tables) | collect_integers(results or {}))
-    return Interpretation(processes, numbers, tables, variables)
-
-
-def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
-    """Compute the counters of `SymbolicPast` from their definitions, for a past of the process `owner`."""
-    known = count_by_sender(past)
-    seen: dict[tuple[int, ...], int] = {(k, d): t for (k,), t in known.items() for d in (k, owner)}
-    covered: dict[tuple[int, ...], int] = {}
-    followed: dict[tuple[int, ...], int] = {}
-    for one in past.sent:
-        for (k,), t in count_by_sender(one.past).items():
-            followed[k,] = max(t, followed.get((k,), 0))
-            seen[k, one.message.sender] = max(t, seen.get((k, one.message.sender), 0))
-            for d in one.message.dests:
-                covered[k, d] = max(t, covered.get((k, d), 0))
-    return dict(zip(past_symbols(holder), (known, seen, covered, followed), strict=True))
-
-
-@lru_cache(maxsize=4096)
-def count_by_sender(past: Past) -> dict[tuple[int, ...], int]:
-    """Count the messages of each process in a past."""
-    return {(k,): t for k, t in sorted(one.id for one in past.sent)}
-
-
-def collect_integers(tables: Tables) -> set[int]:
-    """Return the integers among the arguments and the values of the tables."""
-    found: set[int] = set()
-    for symbol, table in tables.items():
-        found.update(table.values() if symbol.sort == INT else ())
-        found.update(key[i] for i, sort in enumerate(symbol.takes) if sort == INT for key in table)
-    return found
 
 
 @dataclass

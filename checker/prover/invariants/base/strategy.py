@@ -10,15 +10,16 @@ from typing import Any, Generic, TypeVar
 
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
+from ...trusted.requirements import translate_user_property
 from ...trusted.smt.evaluation import Interpretation
 from ...trusted.symexec.algorithm import CONTROL, STATE, SymbolicAlgorithm
 from ...trusted.symexec.protocol import SymbolicProtocol
-from . import user_properties
-from .candidates import CandidateGenerator, Conjunct
-from .conditions import SYSTEM
+from ...trusted.theories.slots import find_slots
+from ...trusted.theories.theory import SYSTEM, Conjunct
+from .candidates import CandidateGenerator
 from .houdini import InvariantSearch
-from .sampling import Samples, build_interpretation
-from .templates import find_slots
+from .interpretations import build_interpretation
+from .sampling import Samples
 
 Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
 
@@ -29,8 +30,8 @@ class Strategy(ABC, Generic[Encoding]):
     `encoding` is the model as formulas. `notes` explain terms to the user; `lemmas` are arguments that Z3 never checks.
     """
 
-    assumes_causal_order = True
-    """Whether its theory assumes that all earlier deliveries were in causal order. That must then be proved first."""
+    is_weak_order = False
+    """Whether it uses the weak-order theory, for which a user's properties are translated differently."""
 
     def __init__(self, problem: Problem, encoding: Encoding, on_progress: Callable[[str], None]) -> None:
         self.problem, self.on_progress = problem, on_progress
@@ -59,7 +60,7 @@ class Strategy(ABC, Generic[Encoding]):
 
     def translate_property(self, user_property: UserProperty) -> Conjunct:
         """Translate a user's property into a conjunct. Raises Unsupported."""
-        return user_properties.translate_property(user_property, self.loaded.model, self.encoding)
+        return translate_user_property(user_property, self.loaded.model, self.encoding, self.is_weak_order)
 
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Yield, for each global state reachable with `sends` sends, whether the non-local conjuncts hold."""

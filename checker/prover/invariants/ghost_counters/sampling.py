@@ -24,14 +24,26 @@ from ...trusted.symexec.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
 from ...trusted.symexec.concrete import tabulate, to_immutable
 from ...trusted.symexec.protocol import SIGNAL, Handler
 from ...trusted.symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
-from ..base.axioms import CLOCK, COUNT_TO, LATEST
-from ..base.conditions import SYSTEM
-from ..base.sampling import Samples, build_interpretation, count_by_sender, sized_bounds
-from ..network import sampling as network
-from ..network.sampling import COMPARED_RUNS, Observer, checked_steps, compare_calls
+from ...trusted.theories.base.axioms import CLOCK, COUNT_TO, LATEST
+from ...trusted.theories.ghost_counters.axioms import (
+    AMONG_ADDRESSED,
+    AMONG_ALL,
+    IDLE,
+    KIND,
+    PACKET_PAST,
+    TAKEN,
+    counter_symbols,
+)
+from ...trusted.theories.ghost_counters.conditions import GhostConditions
+from ...trusted.theories.ghost_counters.token import AT_MOST_ONE_TOKEN
+from ...trusted.theories.theory import SYSTEM
+from ..base.interpretations import build_interpretation, count_by_sender
+from ..base.sampling import Samples, sized_bounds
+from ..network.comparison import compare_calls
+from ..network.loop_observer import IteratingObserver
+from ..network.observer import Observer
+from ..network.sampling import COMPARED_RUNS, checked_steps
 from ..network.step_evaluation import StepEffect, evaluate_steps
-from .axioms import AMONG_ADDRESSED, AMONG_ALL, IDLE, KIND, PACKET_PAST, TAKEN, counter_symbols
-from .conditions import AT_MOST_ONE_TOKEN, GhostConditions
 
 RUNS = (*COMPARED_RUNS, *((3, 12), (4, 12)) * 5)
 """The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
@@ -41,7 +53,7 @@ MAX_SAMPLES = 400
 PACKETS, KNOWN, MESSAGES, ADDRESSED = counter_symbols("now")
 
 
-class GhostObserver(network.IteratingObserver):
+class GhostObserver(IteratingObserver):
     """A run with its ghost counters. `at_departure` maps each packet's number to the counters when it left."""
 
     transmitted: tuple[Transit, ...] = ()

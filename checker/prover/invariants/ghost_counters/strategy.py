@@ -14,23 +14,29 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import SendEvent
 from precede.proofs.framework.solver import defer_signals
+from ...trusted.assumptions import TERMINATION_HYPOTHESIS
 from ...trusted.smt.solver import is_valid
 from ...trusted.symexec.algorithm import overrides
 from ...trusted.symexec.prompt_protocol import translate_prompt
 from ...trusted.symexec.protocol import SIGNAL, SymbolicProtocol
-from ...trusted.symexec.shapes import has_groups
 from ...trusted.symexec.values import Unsupported
-from ..base.candidates import Conjunct
+from ...trusted.theories.ghost_counters.conditions import (
+    ITERATION_STEPS,
+    GhostConditions,
+    covers_model,
+    covers_protocol,
+)
+from ...trusted.theories.slots import find_slots
+from ...trusted.theories.theory import Conjunct
 from ..base.houdini import InvariantSearch
 from ..base.sampling import Samples, sized_bounds
 from ..base.strategy import Strategy
-from ..base.templates import find_slots
-from ..network.sampling import COMPARED_RUNS, Observer, explore_levels, random_events
-from .conditions import ITERATION_STEPS, GhostConditions
+from ..network.exploration import explore_levels
+from ..network.observer import Observer
+from ..network.sampling import COMPARED_RUNS, random_events
 from .sampling import GhostObserver, sample_with_counters
 from .templates import GhostCandidateGenerator
 
-TERMINATION_HYPOTHESIS = "the model's recursion or `while` loop ends in every call"
 NOTES = {"packet": 'a "packet" is a copy or a signal; its past is that of its sender, with its own message'}
 
 
@@ -83,7 +89,7 @@ def create_ghost_strategy(
 ) -> GhostCounterStrategy | Unsupported | None:
     """Return the strategy; None if it does not apply or adds nothing; an Unsupported if translation fails."""
     loaded, model, bounds = problem.calls.loaded, problem.calls.model, problem.bounds
-    if model.direct or overrides(model, "joint") or bounds.channel == "rendezvous" or not overrides(model, SIGNAL):
+    if model.direct or not covers_model(problem) or not overrides(model, SIGNAL):
         return None
     if not _seems_prompt(loaded, bounds):
         return None
@@ -92,7 +98,7 @@ def create_ghost_strategy(
             protocol = translate_prompt(model, bounds.dests)
         except Unsupported as error:
             return error
-        if protocol.relays or has_groups(protocol.state, protocol.control, *protocol.signals):
+        if not covers_protocol(protocol):
             return None
         conditions = GhostConditions(protocol, bounds)
         payload = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]

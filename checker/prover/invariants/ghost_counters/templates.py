@@ -35,12 +35,23 @@ from ...trusted.smt.terms import (
 )
 from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ...trusted.symexec.protocol import SIGNAL, SymbolicProtocol, format_shape
+from ...trusted.theories.base.axioms import COUNT_TO, COUNTERS, LATEST, k, q, t, u, within
+from ...trusted.theories.ghost_counters.axioms import (
+    AMONG_ADDRESSED,
+    AMONG_ALL,
+    IDLE,
+    KIND,
+    NOW,
+    PACKET_PAST,
+    TAKEN,
+    THEN,
+    Snapshot,
+)
+from ...trusted.theories.ghost_counters.conditions import ITERATION_STEPS, GhostConditions
+from ...trusted.theories.slots import Slot, find_slots
+from ...trusted.theories.theory import Conjunct
 from ..base import templates
-from ..base.axioms import COUNT_TO, COUNTERS, LATEST, k, q, t, u, within
-from ..base.candidates import Conjunct
-from ..base.templates import Slot, Template, find_slots
-from .axioms import AMONG_ADDRESSED, AMONG_ALL, IDLE, KIND, NOW, PACKET_PAST, TAKEN, THEN, Snapshot
-from .conditions import ITERATION_STEPS, GhostConditions
+from ..base.templates import Template
 
 
 class GhostCandidateGenerator:
@@ -132,7 +143,8 @@ class GhostCandidateGenerator:
         # The weaker facts are left out if one equation always holds, and it needs neither COUNT_TO nor LATEST.
         if any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([always], equations)):
             return
-        cases = [*general_cases, *(case for case in index_cases if case.text.startswith("unless"))]
+        negated_cases = [case for case in index_cases if case.term.op == "not"]  # such as "unless k is d"
+        cases = [*general_cases, *negated_cases]
         for statement in slot_templates.statements():
             yield from first_holding(cases, [statement])
 
@@ -300,7 +312,7 @@ class _SlotTemplates:
         yield Template(not_(exists([t], later)), text)
         for buffer in self.buffers:
             has = buffer.symbol(*(t if sort == INT else ME for sort in buffer.symbol.takes))
-            yield Template(forall([t], implies(later, has)), f"{text}, or is in {buffer.text.partition(' has ')[0]}")
+            yield Template(forall([t], implies(later, has)), f"{text}, or is in {buffer.collection}")
 
     def _delivery_templates(self, x: Term, name: str, axes: dict[Term, str]) -> Iterator[Template]:
         """Yield guesses that x measures progress, such as "ME has taken exactly the first x packets from a"."""

@@ -19,6 +19,7 @@ and in link_templates.py for second copies.
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator, Sequence
+from functools import partial
 from itertools import combinations, product
 from typing import NamedTuple
 
@@ -27,11 +28,11 @@ from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exi
 from ...trusted.symexec.algorithm import CONTROL, STATE
 from ...trusted.symexec.protocol import SymbolicProtocol, format_shape
 from ...trusted.symexec.shapes import Entries, Fields, Shape, order_symbol
-from ..base.axioms import COUNT_TO, d, k, q, t, u, within
-from ..base.templates import Slot, choose_letters, find_slots
-from . import axioms
-from .axioms import ARRIVED, KNOWN, TRANSMITTED, delivered, global_symbol, sent
-from .redundant_fields import find_buffer_axis, find_collections, find_message_axis
+from ...trusted.theories.base.axioms import COUNT_TO, d, k, q, t, u, within
+from ...trusted.theories.network import axioms
+from ...trusted.theories.network.axioms import ARRIVED, KNOWN, TRANSMITTED, delivered, global_symbol, sent
+from ...trusted.theories.network.redundant_fields import find_buffer_axis, find_collections, find_message_axis
+from ...trusted.theories.slots import Slot, choose_letters, find_slots
 
 e = smt.variable("e", PROCESS)
 RARE_COST = 2
@@ -48,6 +49,7 @@ class Atom(NamedTuple):
     term: Term
     text: str
     cost: float = 1.0
+    is_implicit: bool = False  # for a context: the report says it once for all clauses, so they can leave it out
 
     def rename(self, names: dict[Term, Term]) -> Atom:
         """Return the same statement about other variables."""
@@ -72,10 +74,11 @@ class Relation(NamedTuple):
     describe: Callable[[Sequence[str]], str]  # puts it into words, given the names of the arguments
     message: int | None = None  # if an entry has a Message, the position of its sender among the arguments
     ahead: Symbol | None = None  # for a queue, the predicate "the first entry is ahead of the second"
+    describe_entry: Callable[[Sequence[str]], str] | None = None  # for a collection, puts only the key into words
 
     def contains(self, args: Sequence[Term], hidden: Sequence[Term] = ()) -> Atom:
         """Return the atom "the relation contains this key", with the `hidden` variables existentially quantified."""
-        text = self.describe(["_" if x in hidden else format_term(x) for x in args])
+        text = self.describe(format_arguments(args, hidden))
         return Atom(exists(hidden, self.symbol(*args)), text, 1.2 if hidden else 1.0)
 
     def key_patterns(self) -> Iterator[tuple[list[Term], list[Term]]]:
@@ -98,35 +101,51 @@ def format_term(term: Term) -> str:
     return "process 1" if term is smt.FIRST_PROCESS else f"{{{term.data}}}" if term.op == "var" else str(term.data)
 
 
+def format_arguments(args: Sequence[Term], hidden: Sequence[Term]) -> list[str]:
+    """Format the arguments of a relation, with _ for each wildcard."""
+    return ["_" if x in hidden else format_term(x) for x in args]
+
+
 def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> Iterator[Relation]:
-    """Yield a relation for each flag, set and queue of the state, and for each kind of signal."""
-    outermost = dict(find_collections(protocol.state))
+    """Yield a relation for each flag, set and queue of the state, and two for each kind of signal."""
+    collections = dict(find_collections(protocol.state))
     for slot in find_slots(protocol.state, STATE, STATE):
         if slot.symbol.sort == BOOL and slot.present is smt.TRUE and slot.symbol not in skipped:
-            shape, path = outermost.get(slot.symbol.name), slot.symbol.name
-
-            def words(names: Sequence[str], slot: Slot = slot, shape: Entries | None = shape) -> str:
-                owner, *indices = names
-                if shape is None or shape.item is None:
-                    return f"{slot.describe(indices)} holds at {owner}"
-                key = shape.item.parts[0] if shape.kind is dict and isinstance(shape.item, Fields) else shape.item
-                entry = "an entry" if set(indices) == {"_"} else _format_entry(key, indices)
-                collection, _, _ = slot.text.partition(" has ")
-                return f"{collection} of {owner} has {entry}"
-
-            axis = find_buffer_axis(protocol, shape) if shape else None
-            ahead = global_symbol(order_symbol(shape, path)) if shape and shape.kind is tuple else None
-            yield Relation(global_symbol(slot.symbol), 1, words, None if axis is None else axis + 1, ahead)
+            shape = collections.get(slot.symbol.name)
+            yield _flag_relation(slot) if shape is None else _collection_relation(protocol, slot, shape)
     for kind, content in enumerate(protocol.signals):
         axis = find_message_axis(Entries(set, content))
-        texts = ("a signal %s is", "two signals %s are")
-        for symbol, text in zip(axioms.signal_symbols(protocol, kind), texts, strict=True):
+        one, several = axioms.signal_symbols(protocol, kind)
+        for symbol, subject in ((one, "a signal %s is"), (several, "two signals %s are")):
+            yield Relation(symbol, 2, partial(_describe_signal, subject, content), None if axis is None else axis + 2)
 
-            def signal(names: Sequence[str], content: Shape = content, text: str = text) -> str:
-                sender, receiver, *numbers = names
-                return f"{text % _format_entry(content, numbers)} in transit from {sender} to {receiver}"
 
-            yield Relation(symbol, 2, signal, None if axis is None else axis + 2)
+def _flag_relation(slot: Slot) -> Relation:
+    def describe(names: Sequence[str]) -> str:
+        owner, *indices = names
+        return f"{slot.describe(indices)} holds at {owner}"
+
+    return Relation(global_symbol(slot.symbol), 1, describe)
+
+
+def _collection_relation(protocol: SymbolicProtocol, slot: Slot, shape: Entries) -> Relation:
+    def describe_entry(indices: Sequence[str]) -> str:
+        assert shape.item is not None
+        key = shape.item.parts[0] if shape.kind is dict and isinstance(shape.item, Fields) else shape.item
+        return "an entry" if set(indices) == {"_"} else _format_entry(key, indices)
+
+    def describe(names: Sequence[str]) -> str:
+        owner, *indices = names
+        return f"{slot.collection} of {owner} has {describe_entry(indices)}"
+
+    axis = find_buffer_axis(protocol, shape)
+    ahead = global_symbol(order_symbol(shape, slot.symbol.name)) if shape.kind is tuple else None
+    return Relation(global_symbol(slot.symbol), 1, describe, None if axis is None else axis + 1, ahead, describe_entry)
+
+
+def _describe_signal(subject: str, content: Shape, names: Sequence[str]) -> str:
+    sender, receiver, *numbers = names
+    return f"{subject % _format_entry(content, numbers)} in transit from {sender} to {receiver}"
 
 
 def _format_entry(shape: Shape, names: Sequence[str]) -> str:
@@ -170,8 +189,8 @@ SENT = Atom(sent(k, t, d), "{k}.{t} was sent to {d}", 0.5)
 
 
 WAS_SENT = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
-ALWAYS = Atom(smt.TRUE, "{k} is not {d}", 0)
-"""The trivial context. `ClauseCandidates` omits its description."""
+ALWAYS = Atom(smt.TRUE, "{k} is not {d}", 0, is_implicit=True)
+"""The trivial context."""
 
 
 def equality_atom(a: Term, b: Term) -> Atom:

@@ -27,10 +27,10 @@ from ...trusted.symexec.delta_encoding import DecodingModel, add_decoded_values
 from ...trusted.symexec.protocol import SymbolicProtocol, translate_protocol
 from ...trusted.symexec.shapes import arbitrary_value, has_groups
 from ...trusted.symexec.values import Unsupported
-from ..base.axioms import STATE_PAST
-from ..base.candidates import Conjunct
+from ...trusted.theories.base.axioms import STATE_PAST
+from ...trusted.theories.slots import find_slots
+from ...trusted.theories.theory import Conjunct
 from ..base.sampling import Samples
-from ..base.templates import find_slots
 from .sampling import sample_protocol
 
 OWN, REBUILT, SENT = f"{STATE}.state", f"{STATE}.rebuilt_by", f"{CONTROL}.sent"

@@ -10,129 +10,25 @@ are added, until the condition holds there. Only these go to Z3, for the proof w
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator, Sequence
-from functools import reduce
-from itertools import combinations, islice
-from operator import and_
-from typing import NamedTuple
-
-import numpy as np
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
 
 from precede.proofs.framework.solver import Undecided
+from ...trusted.condition_solver import RESOURCE_LIMITS
 from ...trusted.smt import terms as smt
-from ...trusted.smt.small_scope import SmallScope
-from ...trusted.smt.vectorised import InterpretationBatch
 from ...trusted.symexec.algorithm import ME, SENDER
-from ..base.axioms import d, k, t
-from ..base.candidates import CandidateGenerator, Conjunct
-from ..base.conditions import SYSTEM, Condition
-from ..base.houdini import RESOURCE_LIMITS, InvariantSearch
-from .atoms import Family
-from .conditions import NetworkConditions
+from ...trusted.theories.base.axioms import d, k, t
+from ...trusted.theories.network.conditions import NetworkConditions
+from ...trusted.theories.theory import SYSTEM, Condition, Conjunct
+from ..base.candidates import CandidateGenerator
+from ..base.houdini import InvariantSearch
+from ..base.vectorised import InterpretationBatch
+from .clauses import ClauseCandidates
 from .link_templates import generate_link_families
-from .queue_templates import generate_queue_families, has_entry_fields
+from .mentions import has_entry_fields
+from .queue_templates import generate_queue_families
+from .small_scope import SmallScope
 from .templates import generate_families
-
-Cube = tuple[int, ...]
-"""A conjunction of literals that is never true: 2i stands for atom i, and 2i + 1 for its negation."""
-MAX_CUBES = 12_000
-"""Longer clauses are not tried once this many shorter combinations occur in the samples."""
-
-
-class Clause(NamedTuple):
-    """A candidate with its cost. Cheap clauses are short and simple, and so more often inductive."""
-
-    cost: float
-    conjunct: Conjunct
-
-
-class ClauseCandidates:
-    """The shortest clauses of one family that no sample contradicts, cheapest first."""
-
-    def __init__(
-        self, family: Family, samples: Sequence[InterpretationBatch], specialise: Callable[[smt.Term], smt.Term]
-    ) -> None:
-        self.family, self._context = family, specialise(family.context.term)
-        # TRUE comes first, so that the first column of the truth table marks all its rows.
-        self._terms = [smt.TRUE, *(specialise(atom.term) for atom in family.atoms)]
-        self._arguments_of_atom = [_arguments(atom.term) | _arguments(family.context.term) for atom in family.atoms]
-        unseen = _find_unseen_cubes(*self._truth_masks(samples), family.size)
-        self.cubes = sorted(filter(self._can_be_instantiated, unseen), key=self._cost)
-        self._conjuncts: dict[Cube, Conjunct] = {}
-
-    def _truth_masks(self, samples: Sequence[InterpretationBatch]) -> tuple[int, list[int]]:
-        """Return bit sets over the distinct truth assignments to the atoms in the samples: one of them all, and for
-        each literal those that make it true. A cube occurs in a sample exactly if the sets of its literals intersect.
-        """
-        terms, rows = self._terms, set[bytes]()
-        for one in samples:
-            if len((assignments := one.find_assignments(self.family.bound, self._context)).interpretation):
-                rows.update(map(bytes, np.column_stack(one.evaluate(terms, assignments))))
-        table = np.frombuffer(b"".join(rows), bool).reshape(-1, len(terms))
-        all_rows, *columns = (int.from_bytes(np.packbits(column).tobytes()) for column in table.T)
-        return all_rows, [mask for column in columns for mask in (column, all_rows ^ column)]
-
-    def _can_be_instantiated(self, cube: Cube) -> bool:
-        """Return whether each integer variable is a function argument; Z3 cannot instantiate any other."""
-        numbers = {x for literal in cube for x in self.family.atoms[literal // 2].term.free if x.sort == smt.INT}
-        return not numbers.difference(*(self._arguments_of_atom[literal // 2] for literal in cube))
-
-    def _cost(self, cube: Cube) -> float:
-        return self.family.context.cost + sum(self.family.atoms[literal // 2].cost for literal in cube)
-
-    def find_excluding(self, counterexample: InterpretationBatch, excluded: Container[Conjunct]) -> Iterator[Clause]:
-        """Yield the candidates that are false in the counterexample, each with its cost, cheapest first."""
-        all_rows, masks = self._truth_masks([counterexample])
-        for cube in self.cubes if all_rows else ():
-            if reduce(and_, map(masks.__getitem__, cube), all_rows) and self._to_conjunct(cube) not in excluded:
-                yield Clause(self._cost(cube), self._to_conjunct(cube))
-
-    def _to_conjunct(self, cube: Cube) -> Conjunct:
-        """Negate a cube: "never A and B and not C" becomes the clause "if A and B, then C"."""
-        if cube not in self._conjuncts:
-            bound, context, atoms, _ = self.family
-            premises, conclusions = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
-            violation = smt.and_(context.term, *(a.term for a in premises), *(smt.not_(a.term) for a in conclusions))
-            if_text, then_text = (
-                " and ".join(a.text for a in (context, *premises)),
-                " or ".join(a.text for a in conclusions),
-            )
-            text = f"if {if_text}, then {then_text}" if conclusions else f"it never happens that {if_text}"
-            text = text.replace("{k} is not {d} and ", "").replace("{", "").replace("}", "")
-            self._conjuncts[cube] = Conjunct(SYSTEM, smt.not_(smt.exists(bound, violation)), text)
-        return self._conjuncts[cube]
-
-
-def _arguments(term: smt.Term) -> set[smt.Term]:
-    """Return the terms that occur as arguments of functions in the term."""
-    return {x for read in smt.find_applications(term, term.symbols) for x in read.args}
-
-
-def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[Cube]:
-    """Yield the minimal combinations of at most `size` literals that occur in no sample.
-
-    The search goes by length, and extends only the cubes that occur in some sample, since an extension of an unseen
-    cube is not minimal. `all_rows` and `masks` are the bit sets of `ClauseCandidates._truth_masks`.
-    """
-    seen_cubes: dict[Cube, int] = {(): all_rows} if all_rows else {}
-    yield from () if all_rows else [()]
-    for length in range(1, size + 1):
-        longer_seen_cubes = {}
-        for cube, mask in seen_cubes.items() if len(seen_cubes) < MAX_CUBES else ():
-            next_atom = cube[-1] // 2 + 1 if cube else 0  # atoms ascend, so that each combination is built once
-            for literal in range(2 * next_atom, len(masks)):
-                joint = mask & masks[literal]
-                # A literal that excludes no sample adds nothing, to this cube or to any shorter part of it.
-                if joint != mask and (length < size or not joint):
-                    longer = (*cube, literal)
-                    # Each part with one literal less must occur, and in more samples than the whole.
-                    if all(seen_cubes.get(part, joint) != joint for part in combinations(longer, length - 1)):
-                        if joint:
-                            longer_seen_cubes[longer] = joint
-                        else:
-                            yield longer
-        seen_cubes = longer_seen_cubes
-
 
 SCOPES = ((3, range(4)), (4, range(-1, 4)))
 """The processes and integers of each scope. The second is used if conjuncts suffice only in the first."""
@@ -181,8 +77,10 @@ class NetworkSearch(InvariantSearch):
 
     def should_give_up(self) -> bool:
         """Return whether too much has failed to continue. A dropped clause counts little, as there are many."""
-        results = self._solver_results.items()
-        undecided = sum(result.follows is None and limit >= RESOURCE_LIMITS[-1] for (*_, limit), result in results)
+        at_highest_limit = (
+            x for attempt, x in self.solver.results.items() if attempt.resource_limit >= RESOURCE_LIMITS[-1]
+        )
+        undecided = sum(result.follows is None for result in at_highest_limit)
         dropped = sum(DROPPED_CLAUSE_COST if c.holder == SYSTEM else DROPPED_TEMPLATE_COST for c in self.dropped)
         return UNDECIDED_COST * undecided + dropped >= FAILURE_BUDGET * self.effort
 
@@ -209,7 +107,7 @@ class NetworkSearch(InvariantSearch):
         if preserved is None or preserved.holder == SYSTEM:
             clauses = tuple(x for x in self._conjuncts_in_use(condition) if x.holder == SYSTEM)
             for conjuncts in (tuple(x for x in clauses if x == preserved), clauses):
-                follows, used = self._solve(condition, conjuncts, 0, QUICK_RESOURCE_LIMIT)
+                follows, used = self.solver.solve(condition, conjuncts, 0, QUICK_RESOURCE_LIMIT)
                 yield tuple(conjuncts[i] for i in used) if follows else None
             yield self._prove_with_clauses(condition, ())
         if self._create_generators:
@@ -242,7 +140,7 @@ class NetworkSearch(InvariantSearch):
             # The highest limit is kept for the last scope: before that, a conjunct may still be missing.
             limits = RESOURCE_LIMITS if scope is self._scopes[-1] else RESOURCE_LIMITS[:-1]
             for seed, limit in enumerate(limits):
-                if (follows := self._solve(condition, conjuncts, seed, limit).follows) is not None:
+                if (follows := self.solver.solve(condition, conjuncts, seed, limit).follows) is not None:
                     break
             if follows:
                 return conjuncts
@@ -261,7 +159,11 @@ class NetworkSearch(InvariantSearch):
             return None
         conjuncts = tuple(dict.fromkeys((*chosen, *(more or ()))))
         attempts = enumerate(RESOURCE_LIMITS if more else ())
-        return conjuncts if any(self._solve(condition, conjuncts, *attempt).follows for attempt in attempts) else None
+        return (
+            conjuncts
+            if any(self.solver.solve(condition, conjuncts, *attempt).follows for attempt in attempts)
+            else None
+        )
 
     def _cost_of(self, conjunct: Conjunct) -> float:
         return self._costs.get(conjunct, DOUBTFUL_TEMPLATE_COST if conjunct.doubtful else TEMPLATE_COST)

@@ -14,9 +14,12 @@ from ...trusted.smt.terms import Symbol, Term, and_, eq, exists, forall, implies
 from ...trusted.symexec.algorithm import CONTROL, NUMBER, SENDER, STATE, TO
 from ...trusted.symexec.protocol import SymbolicProtocol
 from ...trusted.symexec.shapes import has_order, order_symbol
-from ..base.axioms import CLOCK, COPY_PAST, d, k, q, t, u, within
-from ..base.candidates import Conjunct
-from ..base.templates import Slot, find_slots
+from ...trusted.theories.base.axioms import CLOCK, COPY_PAST, d, k, q, t, u, within
+from ...trusted.theories.network.axioms import AHEAD, KNOWN, LEFT, LEFT_EARLIER, r
+from ...trusted.theories.network.conditions import NetworkConditions
+from ...trusted.theories.network.redundant_fields import find_collections, find_id_axis
+from ...trusted.theories.slots import Slot, find_slots
+from ...trusted.theories.theory import Conjunct
 from .atoms import (
     ALWAYS,
     HAS_ARRIVED,
@@ -33,9 +36,6 @@ from .atoms import (
     find_relations,
     key_equality_family,
 )
-from .axioms import AHEAD, KNOWN, LEFT, LEFT_EARLIER, r
-from .conditions import NetworkConditions
-from .redundant_fields import find_collections, find_id_axis
 
 KNOWS = Atom(within(t, KNOWN(d, k)), "{d} has sent or delivered {k}.{t}, or knows of it", 0.7)
 ON_LINK = Atom(LEFT(k, t, d, r), "{r} has transmitted {k}.{t} to {d}")
@@ -116,7 +116,7 @@ def find_batch_conjuncts(protocol: SymbolicProtocol, samples: Mapping[str, Seque
 
 def _batch_conjuncts(slot: Slot, at: int, ahead: Symbol | None) -> Iterator[Conjunct]:
     """Yield the candidates about one collection, whose keys have a sender at position `at`, and then a number."""
-    has, (name, _, _) = slot.symbol, slot.text.partition(" has ")
+    has, name = slot.symbol, slot.collection
     if ahead:
         first, second = ahead.axes[: len(has.takes)], ahead.axes[len(has.takes) :]
         sender, number = first[at : at + 2]

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import product
-from typing import NamedTuple
 
 from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt, not_, or_
-from ...trusted.symexec.algorithm import CONTROL, DEST, STATE
-from ...trusted.symexec.shapes import Entries, Fields, field_names
-from ..base.axioms import CLOCK, d, k, q, t, u
-from ..base.templates import Slot, find_slots
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, and_, eq, exists, le, lt, not_, or_
+from ...trusted.symexec.algorithm import DEST, STATE
+from ...trusted.theories.base.axioms import CLOCK, d, k, q, t, u
+from ...trusted.theories.network.axioms import KNOWN, OLDER, global_symbol
+from ...trusted.theories.network.conditions import NetworkConditions
+from ...trusted.theories.slots import find_slots
 from .atoms import (
     ALWAYS,
     DELIVERED,
@@ -31,93 +31,11 @@ from .atoms import (
     format_term,
     key_equality_family,
 )
-from .axioms import KNOWN, OLDER, global_symbol
-from .conditions import NetworkConditions
-from .redundant_fields import find_collections
+from .mentions import Mention, find_mentions
 
 NOT_PREVIOUS = "is neither 0 nor the number of an earlier message to {d}"
 LATER_MESSAGE, OTHER_SENDER = {t: u, d: e}, {k: q, t: u, d: e}
 """Renamings that turn a statement about the copy of k.t to d into one about that of k.u, or of q.u, to e."""
-
-
-class Mention(NamedTuple):
-    """A place that refers to the message k.t: its copy, a signal, or an entry as in "U of k has (k.t, _)".
-
-    A message moves through such places: a queue at its sender, the network, a buffer at its receiver. The families
-    below say where it can be, and what the fields stored with it there tell about other messages.
-    """
-
-    atom: Atom  # says that the place exists: `symbol(*key)`, for some values of `hidden`
-    symbol: Symbol
-    key: Sequence[Term]  # identifies the place; begins with the process that owns or sent it
-    hidden: Sequence[Term]  # the wildcards in the key, printed as _
-    fields: Sequence[Slot]  # the other values stored there, such as the flag `needs`
-    ahead: Symbol | None = None  # as in `Relation`
-    names: Sequence[str] = ()  # for an entry, the names of the parts of its key, without the owner
-
-    @property
-    def owner(self) -> Term:
-        """The process that stores the entry, or that has sent the copy or the signal."""
-        return self.key[0]
-
-    def rename(self, names: dict[Term, Term]) -> Mention:
-        """Return the same mention with other variables."""
-        names = names | {x: smt.fresh(x.sort) for x in self.hidden}
-        key, hidden = ([names.get(x, x) for x in some] for some in (self.key, self.hidden))
-        return self._replace(atom=self.atom.rename(names), key=key, hidden=hidden)
-
-    def satisfying(self, test: Term, text: str, more: Sequence[Term] = ()) -> Atom:
-        """Return the atom "some such mention satisfies `test`"."""
-        return Atom(exists([*self.hidden, *more], and_(self.symbol(*self.key), test)), f"{self.atom.text} {text}", 1.1)
-
-    def fields_of_sort(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
-        """Yield the fields that have a value of this sort at the further arguments `at`, with their names."""
-        for slot in self.fields:
-            function = global_symbol(slot.symbol)
-            if (function.sort, function.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
-                yield function(*self.key, *at), _field_name(slot)
-
-
-def _field_name(slot: Slot) -> str:
-    _, _, name = slot.symbol.name.rpartition(".")
-    return f"item {name}" if name.isdigit() else name
-
-
-def _key_names(shape: Entries | None) -> list[str]:
-    """Return for each part of an entry's key the name of the field that it comes from."""
-    if shape is None or not isinstance(shape.item, Fields):
-        return []
-    names = field_names(shape.item.kind)
-    return [names[place[0]] if names else f"item {place[0]}" for place in shape.keys()]  # noqa: SIM118 (no dict)
-
-
-def has_entry_fields(conditions: NetworkConditions) -> bool:
-    """Return whether queue entries store more than a key and parts of a message or a packet."""
-    relations = find_relations(conditions.protocol, conditions.redundant_fields)
-    return conditions.protocol.is_stepwise and any(x.ahead and _entry_fields(conditions, x.symbol) for x in relations)
-
-
-def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
-    """Return the slots that an entry of this collection stores besides its key."""
-    slots = find_slots(conditions.protocol.state, STATE, STATE)
-    own = (slot for slot in slots if slot.symbol not in conditions.redundant_fields)
-    return [slot for slot in own if global_symbol(slot.symbol).name.startswith(f"{entries.name}.entry")]
-
-
-def _find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
-    """Yield the copy of k.t, and each pattern of an entry or signal that names only sent messages in the samples."""
-    slots = find_slots(conditions.protocol.control, CONTROL, CONTROL)
-    metadata = [x for x in slots if x.symbol not in conditions.redundant_fields]
-    shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}
-    yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), metadata)
-    for relation in find_relations(conditions.protocol, conditions.redundant_fields):
-        for key, hidden in relation.key_patterns():
-            if t not in key or k not in key:
-                continue
-            atom = relation.contains(key, hidden)._replace(cost=1)
-            if occurs(and_(not_(eq(k, d)), atom.term)) and not occurs(and_(atom.term, not_(WAS_SENT.term))):
-                fields, names = _entry_fields(conditions, relation.symbol), _key_names(shapes.get(relation.symbol.name))
-                yield Mention(atom, relation.symbol, key, hidden, fields, relation.ahead, names)
 
 
 def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator[tuple[Term, str]]:
@@ -245,7 +163,7 @@ def _for_earlier_message(atom: Atom) -> Atom:
 
 def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
     """Yield the templates for a protocol that `has_entry_fields`. `occurs` tests a formula on the samples."""
-    protocol, mentions = conditions.protocol, list(_find_mentions(conditions, occurs))
+    protocol, mentions = conditions.protocol, list(find_mentions(conditions, occurs))
     for relation in find_relations(protocol, conditions.redundant_fields):
         yield key_equality_family(protocol, relation)
     # A stage says how far k.t has come, as in "it is in this queue, with this flag set".

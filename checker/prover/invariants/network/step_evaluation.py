@@ -19,8 +19,8 @@ from ...trusted.symexec.algorithm import CONTROL, ME, STATE
 from ...trusted.symexec.concrete import ValueReader
 from ...trusted.symexec.protocol import SIGNAL, Handler, SymbolicProtocol
 from ...trusted.symexec.shapes import Cell
+from ...trusted.theories.network.axioms import OLDER, transmits_in_order
 from ..base.sampling import Samples
-from .axioms import OLDER, transmits_in_order
 
 
 class StepEffect(NamedTuple):

@@ -10,8 +10,11 @@ from collections.abc import Callable, Iterator
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import INT, PROCESS, Term, and_, eq, exists, le, lt, not_
 from ...trusted.symexec.algorithm import DEST
-from ..base.axioms import CLOCK, d, k, q, t, u
+from ...trusted.theories.base.axioms import CLOCK, d, k, q, t, u
+from ...trusted.theories.network.axioms import ARRIVED, KNOWN, OLDER, TRANSMITTED, TRANSMITTER
+from ...trusted.theories.network.conditions import NetworkConditions
 from .atoms import (
+    ALWAYS,
     DELIVERED,
     HAS_ARRIVED,
     HAS_LEFT,
@@ -26,11 +29,10 @@ from .atoms import (
     e,
     equality_atom,
     find_relations,
+    format_arguments,
     format_term,
     key_equality_family,
 )
-from .axioms import ARRIVED, KNOWN, OLDER, TRANSMITTED, TRANSMITTER
-from .conditions import NetworkConditions
 
 
 def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
@@ -66,7 +68,7 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
                     copy_atoms.append(_head_atom(relation, key, hidden))
                     queue_patterns.append((relation, key, hidden))
     is_last = Atom(eq(t, KNOWN(k, k)), "{k}.{t} is the latest message of {k}", 1.4)
-    distinct_processes = Atom(differ, "{k} is not {d}", 0)
+    distinct_processes = ALWAYS._replace(term=differ)
     # Clauses of up to three atoms draw on all atoms; those of four, and the pair families, only on the common ones.
     if any(atom.cost >= RARE_COST for atom in copy_atoms):
         yield Family((k, d, t), distinct_processes, [SENT, WAS_SENT, is_last, *copy_atoms])
@@ -148,11 +150,11 @@ def _head_atom(relation: Relation, key: list[Term], hidden: list[Term]) -> Atom:
 
 def _behind_atom(relation: Relation, key: list[Term], hidden: list[Term], names: dict[Term, Term]) -> Atom:
     """Return the atom "this entry is not ahead of the one with the renamed variables"."""
-    assert relation.ahead
+    assert relation.ahead and relation.describe_entry
     new_wildcards = {x: smt.fresh(x.sort) for x in hidden}
     later = [key[0], *((names | new_wildcards).get(x, x) for x in key[1:])]
     term = and_(relation.symbol(*key), relation.symbol(*later), not_(relation.ahead(*key, *later[1:])))
-    _, _, entry = relation.contains(later, list(new_wildcards.values())).text.partition(" has ")
+    entry = relation.describe_entry(format_arguments(later[1:], list(new_wildcards.values())))
     return Atom(
         exists([*hidden, *new_wildcards.values()], term), f"{relation.contains(key, hidden).text} behind {entry}"
     )

@@ -16,15 +16,18 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.models import Packet
 from ...tla_codegen.expressions import DefinitionWriter, state_variables
+from ...trusted.condition_solver import RESOURCE_LIMITS
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, holds_in_all
 from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, SymbolicAlgorithm
-from ..base.candidates import CandidateGenerator, Conjunct
-from ..base.conditions import Condition
-from ..base.houdini import RESOURCE_LIMITS, InvariantSearch
-from ..base.templates import find_slots
-from .conditions import Plan, WeakConditions
-from .sampling import EventGraph, InterpretationBuilder, WeakSamples
+from ...trusted.theories.slots import find_slots
+from ...trusted.theories.theory import Condition, Conjunct
+from ...trusted.theories.weak_order.conditions import FifoBy, Plan, WeakConditions
+from ..base.candidates import CandidateGenerator
+from ..base.houdini import InvariantSearch
+from .event_graph import EventGraph
+from .interpretations import InterpretationBuilder
+from .sampling import WeakSamples
 from .templates import WeakTemplates, dependency_candidates
 
 MAX_PLANS = 4
@@ -102,7 +105,7 @@ class WeakSearch(InvariantSearch):
 
     def lemmas(self) -> list[str]:
         """Return the arguments of the plan that are not mechanised."""
-        relies_on_fifo = self.plan.in_order == "channel" and self.bounds.channel == "fifo" and bool(self.plan.waits)
+        relies_on_fifo = self.plan.in_order is FifoBy.CHANNEL and self.bounds.channel == "fifo" and self.plan.waits
         return [FIFO_LEMMA] if relies_on_fifo else []
 
     def notes(self) -> dict[str, str]:

@@ -17,13 +17,24 @@ from itertools import permutations, product
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, and_, eq, le, lt
 from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, SENDER, STATE, SymbolicAlgorithm
-from ..base.axioms import COUNT_TO, LATEST, within
-from ..base.candidates import Conjunct
-from ..base.templates import Slot, Template
-from . import axioms as weak
-from .axioms import COPY_DEPENDS_ON, COPY_VIEW, DEPENDS, HIGHEST, HIGHEST_TO, IS_BARRIER, STATE_VIEW, VIEWS, Barriers
-from .conditions import Plan
-from .sampling import find_predicates
+from ...trusted.theories.base.axioms import COUNT_TO, LATEST, within
+from ...trusted.theories.slots import Slot
+from ...trusted.theories.theory import Conjunct
+from ...trusted.theories.weak_order import axioms as weak
+from ...trusted.theories.weak_order.axioms import (
+    COPY_DEPENDS_ON,
+    COPY_VIEW,
+    DEPENDS,
+    HIGHEST,
+    HIGHEST_TO,
+    IS_BARRIER,
+    STATE_VIEW,
+    VIEWS,
+    Barriers,
+)
+from ...trusted.theories.weak_order.conditions import Plan
+from ..base.templates import Template
+from .barriers import find_predicates
 
 OWNERS = {STATE: ME, CONTROL: SENDER}
 

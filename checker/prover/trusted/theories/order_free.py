@@ -10,18 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from precede.checker.core.bounds import Bounds
-from ...trusted.smt import terms as smt
-from ...trusted.smt.evaluation import holds_in_all
-from ...trusted.smt.terms import Symbol, Term
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...trusted.symexec.loop_variables import has_message
-from ...trusted.symexec.protocol import Handler, SymbolicProtocol
-from ...trusted.symexec.shapes import walk_shapes
-from . import axioms
-from .candidates import Conjunct
-from .conditions import Condition, Theory
-from .sampling import Samples
-from .templates import find_slots
+from precede.checker.core.problem import Problem
+from ..smt import terms as smt
+from ..smt.terms import Symbol, Term
+from ..symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ..symexec.loop_variables import has_message
+from ..symexec.protocol import Handler, SymbolicProtocol
+from ..symexec.shapes import walk_shapes
+from .base import axioms
+from .theory import Condition, Conjunct, Theory
 
 CONSTANT_SYMBOLS = frozenset({smt.RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data, DEST})
 """The functions that no step changes."""
@@ -38,26 +35,13 @@ def is_order_free(protocol: SymbolicProtocol) -> bool:
     return not (stores_messages or has_queues or has_loops or protocol.traffic.batches)
 
 
-def find_order_free_candidates(protocol: SymbolicProtocol, samples: Samples) -> Iterator[Conjunct]:
-    """Yield the candidates that hold in the samples: a number is not negative, or a collection has every process."""
-    for holder, shape in ((STATE, protocol.state), (CONTROL, protocol.control)):
-        for slot in find_slots(shape, holder, holder):
-            if slot.symbol.sort == smt.INT:
-                fact, text = smt.le(smt.ZERO, slot.value), f"{slot.text} >= 0"
-            elif slot.symbol.sort == smt.BOOL and set(slot.symbol.takes) == {smt.PROCESS}:
-                fact, text = slot.value, slot.text
-            else:
-                continue
-            formula = smt.forall(slot.symbol.axes, smt.implies(slot.present, fact))
-            if holds_in_all(formula, samples.interpretations[holder]):
-                yield Conjunct(holder, formula, text)
-
-
 class OrderFreeConditions(Theory):
     """Generates the conditions of the user's properties `names`, for a protocol that `is_order_free`."""
 
+    assumes_causal_order = False
+
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds, names: Sequence[str]) -> None:
-        super().__init__(bounds.dests)
+        super().__init__(bounds)
         self.protocol = protocol
         side_conditions = [
             Condition(handler.name, location, self._call_hypotheses(handler), formula, text)
@@ -69,6 +53,10 @@ class OrderFreeConditions(Theory):
             [self._build_condition(handler, [move.guard], smt.FALSE, "no step happens") for move in handler.moves]
             for handler in (protocol.handler("send"), protocol.handler("receive"))
         ]
+
+    def covers(self, problem: Problem) -> bool:
+        """Return whether the translation of the model is exact for any order of packets."""
+        return super().covers(problem) and is_order_free(self.protocol)
 
     def goals_of(self, name: str, bounds: Bounds) -> list[Condition] | None:
         """Return the side conditions of the translation for a property of the user; None for a built-in one."""

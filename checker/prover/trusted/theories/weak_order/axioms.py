@@ -16,8 +16,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import (
+from ...smt import terms as smt
+from ...smt.terms import (
     BOOL,
     INT,
     PROCESS,
@@ -34,7 +34,7 @@ from ...trusted.smt.terms import (
     or_,
     plus,
 )
-from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
+from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
 from ..base import axioms as base
 from ..base.axioms import CLOCK, COUNT_TO, LATEST, d, k, maximum, q, t, u, within
 
@@ -49,6 +49,8 @@ HIGHEST_TO = Symbol("highest to", (PROCESS, INT, PROCESS, PROCESS), INT)
 SEEN_BEFORE = Symbol("seen before", (PROCESS, INT, PROCESS, PROCESS), INT)
 DELIVERED_BEFORE = Symbol("delivered before", (PROCESS, INT, PROCESS, INT, PROCESS), BOOL)
 """`seen` and `delivered` of the past of a send; the first two arguments are its message."""
+TIMELESS_SYMBOLS = (DEPENDS, HIGHEST, HIGHEST_TO, SEEN_BEFORE, DELIVERED_BEFORE)
+"""These functions describe the run as a whole, so no step changes them."""
 COPY_DEPENDS_ON = Symbol("the copy depends on", (), INT)()
 """The `depends_on` of the copy's send."""
 IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from precede.checker.core.causal_past import Sent
 from precede.models import Model
-from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import INT, PROCESS
-from ...trusted.symexec import values as sym
-from ...trusted.symexec.algorithm import DEST, symbolic_message
-from ...trusted.symexec.scopes import BoundMethod
-from ...trusted.symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
+from ...smt import terms as smt
+from ...smt.terms import INT, PROCESS
+from ...symexec import values as sym
+from ...symexec.algorithm import DEST, symbolic_message
+from ...symexec.scopes import BoundMethod
+from ...symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
 from ..base.axioms import CLOCK, within
-from ..base.user_properties import PropertyInterpreter, facts_where
+from ..user_properties import PropertyInterpreter, facts_where
 from .axioms import DELIVERED_BEFORE, VIEWS, Function
 
 

@@ -20,93 +20,23 @@ from itertools import dropwhile
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from ...trusted.smt import terms as smt
-from ...trusted.smt.solver import is_valid
-from ...trusted.smt.terms import BOOL, Symbol, Term, and_, eq, exists, forall, implies, not_, or_
-from ...trusted.symexec import values as sym
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...trusted.symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol, Transmission
-from ...trusted.symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from precede.checker.core.problem import Problem
+from ...smt import terms as smt
+from ...smt.terms import Symbol, Term, and_, eq, exists, forall, implies, not_, or_
+from ...symexec import values as sym
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, overrides
+from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol, Transmission
+from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from ...symexec.shapes import has_groups
 from ..base import axioms as base
 from ..base.axioms import d, k, t
-from ..base.candidates import Conjunct
-from ..base.conditions import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Theory
-from ..base.templates import find_slots
 from ..network import axioms as network
 from ..network.conditions import NOT_ALONE
+from ..slots import find_slots
+from ..theory import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Theory
 from . import axioms as ghost
 from .axioms import IDLE, KIND, LATER, NOW, OTHER_PROCESS_STEP, TAKEN, THEN, Snapshot
-
-AT_MOST_ONE_TOKEN = Symbol("at most one token", (), BOOL)
-"""Stands for uniqueness of the token. A step proves it by `Token.is_conserved`, and uses it by `Token.consequences`."""
-
-
-class Token(NamedTuple):
-    """ME has the token if its state satisfies `held`, which `text` describes. Signals of the `kinds` carry it."""
-
-    held: Term
-    text: str
-    kinds: frozenset[int]
-
-    @property
-    def uniqueness(self) -> Conjunct:
-        """The conjunct "there is at most one token"."""
-        text = f"there is at most one token: in a signal, or at a process where {self.text}"
-        return Conjunct(SYSTEM, AT_MOST_ONE_TOKEN(), text)
-
-    def is_conserved(self, handler: Handler, move: Move) -> Term:
-        """Return the formula "at most one process starts with the token", or "this move creates no token"."""
-        held_after = _after_move(self.held, move)
-        if handler.name == "start":
-            other = smt.fresh(smt.PROCESS)
-            return implies(and_(held_after, smt.substitute(held_after, {ME: other})), smt.eq(other, ME))
-        signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
-        tokens_after = [sym.Branch((), held_after, None), *signals]
-        had_token = smt.TRUE if handler.kind in self.kinds else self.held
-        return and_(
-            not_(sym.has_several(tokens_after)),
-            implies(or_(*(exists(b.bound, b.test) for b in tokens_after)), had_token),
-        )
-
-    def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
-        """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
-        if step == OTHER_PROCESS_STEP:
-            yield from (implies(self.held, same) for same in NOW.same_messages(LATER))
-        if kind in self.kinds:
-            yield from (not_(self.held), *THEN.same_messages(NOW))
-
-
-def _after_move(test: Term, move: Move) -> Term:
-    return smt.expand(test, {cell.symbol: cell.value for cell in move.cells})
-
-
-def _may_set(handler: Handler, held: Term) -> bool:
-    """Return whether some move of the handler may change the predicate `held` from false to true."""
-    return not all(is_valid(implies(and_(move.guard, _after_move(held, move)), held)) for move in handler.moves)
-
-
-def find_token(protocol: SymbolicProtocol) -> Token | None:
-    """Find a state predicate that every send needs, that at most one process has at first, and that signals set."""
-    start, enabled = protocol.handler("start"), protocol.handler("send").enabled
-    for held, text in _candidate_predicates(protocol, enabled):
-        if is_valid(implies(enabled, held)):
-            kinds = frozenset(one.kind for one in protocol.handlers if one.kind is not None and _may_set(one, held))
-            token, start_axioms = Token(held, text, kinds), and_(*base.step_axioms("start", "broadcast"))
-            if kinds and is_valid(implies(start_axioms, token.is_conserved(start, start.moves[0]))):
-                return token
-    return None
-
-
-def _candidate_predicates(protocol: SymbolicProtocol, enabled: Term) -> Iterator[tuple[Term, str]]:
-    """Yield the tests of one variable that may mean "ME has the token", given the guard of `send`."""
-    for slot in find_slots(protocol.state, STATE, STATE):
-        if slot.symbol in enabled.symbols and not slot.symbol.takes:
-            if slot.symbol.sort == BOOL:
-                yield from ((slot.value, f"{slot.text} is true"), (not_(slot.value), f"{slot.text} is false"))
-            for part in smt.conjuncts(enabled):
-                if part.symbols - {smt.RANK} == {slot.symbol} and part.free.keys() <= {ME}:
-                    yield part, f"{slot.text} allows a send"
-
+from .token import AT_MOST_ONE_TOKEN, find_token
 
 ONE_COPY_EACH = "send transmits one copy of the message to each destination"
 DELIVERS_OWN_PACKET = "receive delivers the message of its packet, and no other step delivers"
@@ -148,6 +78,17 @@ def _transmits_to(transmissions: Sequence[Transmission], to: Term) -> Term:
     return or_(*(exists(way.bound, way.test) for way in _branches_to(transmissions, to)))
 
 
+def covers_model(problem: Problem) -> bool:
+    """Return whether each step is taken by one process, and the order to keep is causal order in full."""
+    model = problem.calls.model
+    return not (model.semantic or overrides(model, "joint") or problem.bounds.channel == "rendezvous")
+
+
+def covers_protocol(protocol: SymbolicProtocol) -> bool:
+    """Return whether the translated model relays no message, and uses no set of processes as a key."""
+    return not (protocol.relays or has_groups(protocol.state, protocol.control, *protocol.signals))
+
+
 class GhostConditions(Theory):
     """Generates the conditions of one protocol, for the load and the channels of `bounds`.
 
@@ -156,8 +97,8 @@ class GhostConditions(Theory):
     """
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
-        super().__init__(bounds.dests)
-        self.protocol, self.channel, self.to_ghost_terms = protocol, bounds.channel, cache(self._to_ghost_terms)
+        super().__init__(bounds)
+        self.protocol, self.to_ghost_terms = protocol, cache(self._to_ghost_terms)
         self.steps = [(handler, move) for handler in protocol.handlers for move in handler.moves]
         send, receive = protocol.handler("send"), protocol.handler("receive")
         self.token = find_token(protocol)
@@ -175,6 +116,20 @@ class GhostConditions(Theory):
             [self._step_condition(handler, move, (), smt.FALSE, "the step never happens") for move in handler.moves]
             for handler in (send, receive)
         ]
+
+    def covers(self, problem: Problem) -> bool:
+        """Return whether the ghost counters describe this model on these channels."""
+        return super().covers(problem) and covers_model(problem) and covers_protocol(self.protocol)
+
+    def _may_read(self, holder: str, symbol: Symbol) -> bool:
+        readable = {
+            STATE: (*ghost.counter_symbols("now"), TAKEN, IDLE),
+            CONTROL: (*ghost.counter_symbols("then"),),
+            SIGNAL: (*ghost.counter_symbols("then"), KIND),
+            SYSTEM: (AT_MOST_ONE_TOKEN,),
+        }
+        is_timeless = symbol in (ghost.PACKET_PAST, *ghost.AMONG_ALL, *ghost.AMONG_ADDRESSED)
+        return is_timeless or symbol in readable[holder] or super()._may_read(holder, symbol)
 
     def compute_effect(self, handler: Handler, move: Move) -> Effect:
         """Compute the move's effect on the state, the past of ME and the ghost counters."""

@@ -15,14 +15,14 @@ from collections.abc import Iterator
 from itertools import islice
 
 from precede.models import Message
-from ...trusted.smt import terms as smt
-from ...trusted.smt.solver import is_valid
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Definitions, Symbol, Term
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, STATE
-from ...trusted.symexec.loop_variables import has_message
-from ...trusted.symexec.protocol import Move, SymbolicProtocol
-from ...trusted.symexec.shapes import Cell, Entries, Fields, Scalar, Shape
-from ..base.templates import find_slots
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import BOOL, INT, PROCESS, Definitions, Symbol, Term
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, STATE
+from ...symexec.loop_variables import has_message
+from ...symexec.protocol import Move, SymbolicProtocol
+from ...symexec.shapes import Cell, Entries, Fields, Scalar, Shape
+from ..slots import find_slots
 from .axioms import global_symbol, to_global
 
 VARYING = "one packet"

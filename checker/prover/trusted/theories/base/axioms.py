@@ -14,9 +14,9 @@ from functools import cache
 from typing import NamedTuple
 
 from precede.models import Message
-from ...trusted.smt import terms as smt
-from ...trusted.smt.evaluation import Tables
-from ...trusted.smt.terms import (
+from ...smt import terms as smt
+from ...smt.evaluation import Tables
+from ...smt.terms import (
     INT,
     ONE,
     PROCESS,
@@ -31,9 +31,11 @@ from ...trusted.smt.terms import (
     ite,
     le,
     lt,
+    not_,
+    or_,
     plus,
 )
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 
 CLOCK = Symbol("clock", (PROCESS, INT, PROCESS), INT)
 """clock(k, t, q): how many messages of q are in the past of the send of k.t, without k.t itself."""
@@ -258,3 +260,11 @@ def tabulate_counters(messages: Iterable[Message]) -> Tables:
         for group, members in numbers[sender].items():
             found[LATEST_IN][sender, number, group], found[COUNT_IN][sender, number, group] = members[-1], len(members)
     return found
+
+
+def required_on_copy(k: Term, t: Term, d: Term) -> Term:
+    """Return the formula "the copy must carry the fact that k.t is still to be delivered at d".
+
+    That is so if k.t was required for d before the send, unless d gets a different copy of the same message.
+    """
+    return and_(COPY_PAST.required(k, t, d), or_(eq(d, TO), not_(DEST(SENDER, NUMBER, d))))

@@ -20,11 +20,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from precede.checker.core.bounds import Bounds
-from ...trusted.smt import terms as smt
-from ...trusted.smt.solver import is_valid
-from ...trusted.smt.terms import BOOL, PROCESS, Symbol, Term, and_, exists, forall, implies, not_, or_
-from ...trusted.symexec.algorithm import ME, NUMBER, SENDER
-from ...trusted.symexec.protocol import SIGNAL, Handler, SymbolicProtocol
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import BOOL, PROCESS, Symbol, Term, and_, exists, forall, implies, not_, or_
+from ...symexec.algorithm import ME, NUMBER, SENDER
+from ...symexec.protocol import SIGNAL, Handler, SymbolicProtocol
 from ..base.axioms import d, k, t
 from . import axioms as network
 from .axioms import ARRIVED, DELIVERABLE, HELD, KNOWN, LEFT, LEFT_EARLIER, THIS, TRANSMITTED, TRANSMITTER, r

@@ -15,12 +15,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from ...trusted.smt import terms as smt
-from ...trusted.smt.solver import is_valid
-from ...trusted.smt.terms import Term, and_, exists, forall, implies, not_, or_
-from ...trusted.symexec.algorithm import ME
-from ...trusted.symexec.buffer_loops import OUTER_VARIABLES
-from ...trusted.symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
+from ...symexec.algorithm import ME
+from ...symexec.buffer_loops import OUTER_VARIABLES
+from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
 from ..base.axioms import k, t
 from . import axioms as network
 from .axioms import ARRIVED, HELD, THIS, Transition, moves_message

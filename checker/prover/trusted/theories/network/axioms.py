@@ -24,12 +24,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
-from ...trusted.symexec import values as sym
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
-from ...trusted.symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
-from ...trusted.symexec.shapes import Entries
+from ...smt import terms as smt
+from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
+from ...symexec import values as sym
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from ...symexec.shapes import Entries
 from ..base.axioms import CLOCK, COPY_PAST, STATE_PAST, d, k, maximum, past_symbols, q, t, u, within
 
 COPY_SORTS = (PROCESS, INT, PROCESS)
@@ -84,6 +84,14 @@ def signal_symbols(protocol: SymbolicProtocol, kind: int) -> SignalSymbols:
     """
     takes = (PROCESS, PROCESS, *(key.sort for key in Entries(set, protocol.signals[kind]).keys().values()))
     return SignalSymbols(Symbol(f"one of kind {kind}", takes, BOOL), Symbol(f"several of kind {kind}", takes, BOOL))
+
+
+def is_global(protocol: SymbolicProtocol, symbol: Symbol) -> bool:
+    """Return whether the function is a part of the global state of this model."""
+    if symbol in (KNOWN, TRANSMITTED, ARRIVED, TRANSMITTER, OLDER, LEFT, LEFT_EARLIER, AHEAD):
+        return True
+    counts_signals = any(symbol in signal_symbols(protocol, kind) for kind in range(len(protocol.signals)))
+    return counts_signals or symbol.role in (f"all {STATE}", f"all {CONTROL}")
 
 
 def sent(k: Term, t: Term, d: Term) -> Term:

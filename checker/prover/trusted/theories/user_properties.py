@@ -12,11 +12,11 @@ from collections.abc import Callable
 from precede.checker.core.causal_past import Sent
 from precede.checker.core.properties import UserProperty, unwrap_partial
 from precede.models import Model, Signal
-from ...trusted.smt import terms as smt
-from ...trusted.smt.solver import is_valid
-from ...trusted.smt.terms import INT, PROCESS, RANK, Term
-from ...trusted.symexec import values as sym
-from ...trusted.symexec.algorithm import (
+from ..smt import terms as smt
+from ..smt.solver import is_valid
+from ..smt.terms import INT, PROCESS, RANK, Term
+from ..symexec import values as sym
+from ..symexec.algorithm import (
     CONTROL,
     DEST,
     ME,
@@ -30,14 +30,13 @@ from ...trusted.symexec.algorithm import (
     symbolic_message,
     symbolic_packet,
 )
-from ...trusted.symexec.interpreter import Interpreter
-from ...trusted.symexec.protocol import SIGNAL, SymbolicProtocol
-from ...trusted.symexec.scopes import BoundMethod, to_symbolic
-from ...trusted.symexec.shapes import arbitrary_value
-from ...trusted.symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
-from .axioms import CLOCK, COPY_PAST, STATE_PAST, within
-from .candidates import Conjunct
-from .templates import required_on_copy
+from ..symexec.interpreter import Interpreter
+from ..symexec.protocol import SIGNAL, SymbolicProtocol
+from ..symexec.scopes import BoundMethod, to_symbolic
+from ..symexec.shapes import arbitrary_value
+from ..symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
+from .base.axioms import CLOCK, COPY_PAST, STATE_PAST, required_on_copy, within
+from .theory import Conjunct
 
 PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
 

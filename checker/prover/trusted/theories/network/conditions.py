@@ -18,19 +18,21 @@ from functools import cache, partial
 from graphlib import CycleError, TopologicalSorter
 
 from precede.checker.core.bounds import Bounds
-from ...trusted.smt import terms as smt
-from ...trusted.smt.solver import is_valid
-from ...trusted.smt.terms import Term, and_, exists, forall, implies, not_, or_
-from ...trusted.symexec import values as sym
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...trusted.symexec.buffer_loops import OTHER_ENTRIES_STAY
-from ...trusted.symexec.operators import ONLY_ONE
-from ...trusted.symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from precede.checker.core.problem import Problem
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
+from ...symexec import values as sym
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...symexec.buffer_loops import OTHER_ENTRIES_STAY
+from ...symexec.operators import ONLY_ONE
+from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from ...symexec.shapes import has_groups
 from ..base import axioms as base
 from ..base.axioms import CLOCK, d, k, past_symbols, t
-from ..base.candidates import Conjunct
-from ..base.conditions import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Theory, instantiation_hints
-from ..base.templates import find_slots
+from ..base.conditions import instantiation_hints
+from ..slots import find_slots
+from ..theory import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Theory, has_only_built_in_goals
 from . import axioms as network
 from . import batch_conditions, crash_conditions
 from .axioms import AHEAD, ARRIVED, HELD, KNOWN, OLDER, THIS, TRANSMITTED, TRANSMITTER, Transition, moves_message
@@ -61,8 +63,8 @@ class NetworkConditions(Theory):
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
         """Collect the conditions of each property in `goals`. `steps` maps each step to the global state after it."""
-        super().__init__(bounds.dests)
-        self.protocol, self.channel, self.redundant_fields = protocol, bounds.channel, find_redundant_fields(protocol)
+        super().__init__(bounds)
+        self.protocol, self.redundant_fields = protocol, find_redundant_fields(protocol)
         self.traffic, self.varying_fields = protocol.traffic, find_varying_fields(protocol, self.redundant_fields)
         self.globalise, self.basic_invariants = cache(self._globalise), network.basic_invariants(protocol)
         """Facts of every model, such as "a delivered message has arrived"; proved along with CausalOrder."""
@@ -99,6 +101,14 @@ class NetworkConditions(Theory):
             [self._step_condition(step, (), smt.FALSE, "no send happens") for step in sends],
             [self._step_condition(step, (), smt.FALSE, "no delivery happens") for step in self.steps if step.delivers],
         ]
+
+    def covers(self, problem: Problem) -> bool:
+        """Return whether no set of processes is used as a key; this theory has no counters for groups."""
+        protocol = self.protocol
+        return super().covers(problem) and not has_groups(protocol.state, protocol.control, *protocol.signals)
+
+    def _may_read(self, holder: str, symbol: smt.Symbol) -> bool:
+        return network.is_global(self.protocol, symbol) if holder == SYSTEM else super()._may_read(holder, symbol)
 
     def liveness_conditions(self, name: str, bounds: Bounds) -> list[Condition]:
         """Return the conditions of Delivery or Agreement that rely neither on signals nor on any one process."""
@@ -352,6 +362,15 @@ class NetworkConditions(Theory):
             given += [axiom for axiom in network.SEEN_AXIOMS if axiom.symbols <= symbols]
         given = [*self.relevant_axioms(condition, symbols), *given]
         return list(map(self.globalise, given)), self.globalise(condition.goal), list(map(self.globalise, invariant))
+
+
+class DeltaConditions(NetworkConditions):
+    """The conditions of a model that transmits differences, in a wrapper whose copies also carry the full values."""
+
+    def covers(self, problem: Problem) -> bool:
+        """Return whether the channels are FIFO, as decoding needs, and no property reads the wrapper's state."""
+        is_fifo = problem.calls.channel_rule.startswith("fifo")
+        return super().covers(problem) and is_fifo and has_only_built_in_goals(problem.properties)
 
 
 def _simplify_under(case: Term, term: Term) -> Term:

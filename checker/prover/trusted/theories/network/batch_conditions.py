@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import product
 
-from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import INT, PROCESS, Term, and_, exists, not_, or_
-from ...trusted.symexec import values as sym
-from ...trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER
-from ...trusted.symexec.protocol import Handler, Move
+from ...smt import terms as smt
+from ...smt.terms import INT, PROCESS, Term, and_, exists, not_, or_
+from ...symexec import values as sym
+from ...symexec.algorithm import DEST, ME, NUMBER, SENDER
+from ...symexec.protocol import Handler, Move
 from ..base.axioms import CLOCK, within
 from .axioms import THIS, Transition, delivered, delivers_this
 from .loop_conditions import CallCondition, StepCondition

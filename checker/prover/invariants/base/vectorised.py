@@ -14,9 +14,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from . import terms as smt
-from .evaluation import OPERATORS, Tables
-from .terms import BOOL, INT, PROCESS, Symbol, Term
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import OPERATORS, Tables
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term
 
 FUNCTIONS: dict[str, Any] = OPERATORS | {
     "max": np.maximum, "min": np.minimum, "not": np.logical_not, "ite": np.where,

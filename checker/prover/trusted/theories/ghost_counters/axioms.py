@@ -16,9 +16,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import BOOL, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, plus
-from ...trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER
+from ...smt import terms as smt
+from ...smt.terms import BOOL, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, plus
+from ...symexec.algorithm import DEST, ME, NUMBER, SENDER
 from ..base.axioms import d, k, maximum, q, t, u, within
 
 PACKET_PAST = Symbol("behind packet", (PROCESS, PROCESS, INT, PROCESS), INT)

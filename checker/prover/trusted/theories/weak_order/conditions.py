@@ -12,37 +12,50 @@ then assume it of each delivery, just as the base theory assumes causal order.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from enum import StrEnum
 from functools import cache
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import Term
-from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
+from precede.checker.core.problem import Problem
+from ...smt import terms as smt
+from ...smt.terms import Term
+from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
 from ..base.axioms import BROADCAST_DEFINITIONS, CLOCK, LATEST
-from ..base.candidates import Conjunct
-from ..base.conditions import WAITS_NO_LONGER, Condition, Theory, at_step, instantiation_hints
+from ..base.conditions import at_step, has_direct_runs, instantiation_hints
+from ..theory import WAITS_NO_LONGER, Condition, Conjunct, Theory
 from . import axioms as weak
 from .axioms import COPY_DEPENDS_ON, COPY_VIEW, DEPENDS, IN_FIFO_ORDER, STATE_VIEW, Barriers
 
-AWAITED = "the awaited messages"
-WAIT_RULES: dict[str, weak.Function] = {
-    "no message of a third process": lambda k: smt.ZERO,
-    "the messages up to those that its sender had delivered": lambda k: COPY_VIEW.past.seen(k, SENDER),
-    AWAITED: COPY_VIEW.awaited.known,
+
+class WaitRule(StrEnum):
+    """Which messages of third processes a copy waits for. The values complete the sentence "a copy waits for ..."."""
+
+    NOTHING = "no message of a third process"
+    SEEN_BY_SENDER = "the messages up to those that its sender had delivered"
+    AWAITED = "the awaited messages"
+
+
+WAIT_RULES: dict[WaitRule, weak.Function] = {
+    WaitRule.NOTHING: lambda k: smt.ZERO,
+    WaitRule.SEEN_BY_SENDER: lambda k: COPY_VIEW.past.seen(k, SENDER),
+    WaitRule.AWAITED: COPY_VIEW.awaited.known,
 }
-"""What a copy may wait for, in words and as a count of messages of k. A later copy never waits for fewer."""
+"""For each rule, how many messages of process k the copy waits for. A later copy never waits for fewer."""
+
+
+class FifoBy(StrEnum):
+    """What makes a process deliver the messages of each sender in the order of their sends."""
+
+    GUARD = "guard"  # a test in `receive`
+    CHANNEL = "channel"
 
 
 class Plan(NamedTuple):
-    """The structure of a proof. Random runs suggest it; a wrong plan only leaves a condition unproved.
+    """The structure of a proof. Random runs suggest it; a wrong plan only leaves a condition unproved."""
 
-    `in_order` says what enforces FIFO delivery per sender: the `guard` or the `channel`; it is empty if messages may
-    overtake each other. `waits` is a key of WAIT_RULES or empty, and requires `in_order`.
-    """
-
-    in_order: str = ""
-    waits: str = ""
+    in_order: FifoBy | None = None  # None if the messages of one sender may overtake each other
+    waits: WaitRule | None = None  # requires `in_order`
     barriers: Barriers = Barriers()
 
 
@@ -50,8 +63,10 @@ class WeakConditions(Theory):
     """Generates the conditions for the properties `names`. The induction runs up to the first step that departs from
     the plan, and the goals of every property show that there is no such step."""
 
+    assumes_causal_order = False
+
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
-        super().__init__(bounds.dests)
+        super().__init__(bounds)
         assert plan.in_order or not plan.waits
         self.algorithm, self.plan, send, receive = algorithm, plan, algorithm.send, algorithm.receive
         self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in weak.weak_axioms(step, load)])
@@ -88,6 +103,15 @@ class WeakConditions(Theory):
             [at_step(receive, self._step_hypotheses(receive), smt.FALSE, "no delivery happens")],
         ]
 
+    def covers(self, problem: Problem) -> bool:
+        """Return whether the model is direct."""
+        return super().covers(problem) and has_direct_runs(problem)
+
+    def _may_read(self, holder: str, symbol: smt.Symbol) -> bool:
+        if symbol in (COPY_DEPENDS_ON.data, weak.IS_BARRIER.data):
+            return holder == CONTROL
+        return symbol.role == holder or symbol in (*weak.view_symbols(holder), *weak.TIMELESS_SYMBOLS)
+
     def fifo_order_conditions(self) -> list[Condition] | None:
         """Return the conditions of the plan, if that has FIFO delivery."""
         return self._shared_goals if self.plan.in_order else None
@@ -104,11 +128,11 @@ class WeakConditions(Theory):
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         if waits:
             last_missing = []
-            if waits == AWAITED:
+            if waits is WaitRule.AWAITED:
                 last_missing = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)]
             too_early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last_missing)
             yield at_step(receive, too_early, blocked, f"a copy waits for {waits}")
-        if waits and in_order == "channel" and channel == "fifo":
+        if waits and in_order is FifoBy.CHANNEL and channel == "fifo":
             yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
         elif in_order and not fifo:
             latest = LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)

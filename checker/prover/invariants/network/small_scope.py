@@ -18,10 +18,10 @@ from typing import Any
 import z3
 
 from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_model
-from . import terms as smt
-from .evaluation import OPERATORS, Tables
-from .terms import BOOL, INT, PROCESS, Symbol, Term
-from .vectorised import InterpretationBatch
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import OPERATORS, Tables
+from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term
+from ..base.vectorised import InterpretationBatch
 
 TRUE_LITERAL, FALSE_LITERAL = 1, -1
 """A literal is the number of a variable or a gate, negated by its sign. Number 1 is the constant true."""

@@ -1,0 +1,67 @@
+"""Tests the translation: compares the steps of the formulas with those of the Python model."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from precede.checker.core.result import SendEvent
+from precede.checker.core.semantics import StepTaken
+from precede.models import Message, Packet, Signal, Step
+from ...trusted.symexec.concrete import to_immutable
+from ...trusted.symexec.protocol import (
+    Handler,
+)
+from ...trusted.symexec.values import Unsupported
+from ..base import sampling as base
+from ..base.sampling import Samples, mismatch_error
+from .observer import Observer, require_assumption
+from .step_evaluation import StepEffect, allows_packet_order, bind_queue_heads
+
+
+def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) -> None:
+    """Compare formulas and Python on the call that gave this step, and on the calls at p that return no step."""
+    run, state = before.run, before.run.states[p]
+    dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
+    message = Message(p, run.locals[p].sent + 1, dests)
+    # Each call is (method, argument, Python's steps). For a packet the method is None, and is looked up below.
+    calls: list[Any] = [("send", message, run.calls.send(state, message))]
+    calls.append(("internal", None, run.calls.internal(p, state)))
+    for transit in run.in_transit.values():
+        if transit.packet.to == p and (steps := base.offer_packet(run, transit)) is not None:
+            calls.append((None, transit, steps))
+    for name, arg, steps in calls:
+        if not steps or arg == (taken.taken or taken.message):
+            handler = before.protocol.handler(name) if name else before.find_handler(None, arg)
+            compare_steps(before, handler, p, arg, steps, samples)
+
+
+def diagnose_mismatch(observer: Observer, handler: Handler, p: int, arg: Any, target: set[StepEffect]) -> Unsupported:
+    """Return the error for formulas that disagree with Python. Raises Unsupported if a side condition is false."""
+    bind_queue_heads(handler, sample := observer.interpret_call(p, arg, tuple(target)))
+    for formula, text, location in handler.obligations:
+        require_assumption(sample.holds_universally(formula), text, location)
+    return mismatch_error(handler.name, observer.run.states[p]).at(handler.location)
+
+
+def to_step_effect(state: Any, packets: Sequence[Packet | Signal], delivered: Sequence[Message]) -> StepEffect:
+    """Return a step of the Python model in the form in which the formulas give theirs."""
+    return StepEffect(state, frozenset(Counter(map(to_immutable, packets)).items()), tuple(delivered))
+
+
+def compare_steps(
+    observer: Observer, handler: Handler, p: int, arg: Any, steps: Sequence[Step], samples: Samples
+) -> None:
+    """Check that the formulas give the same steps as Python, ignoring the order of signals."""
+    target = {
+        to_step_effect(to_immutable(step.state, observer.protocol.state), step.packets, step.delivered)
+        for step in steps
+    }
+    interpret = partial(observer.interpret_call, p, arg, tuple(target))
+    in_order = all(allows_packet_order(handler, interpret, step.packets) for step in steps)
+    if not in_order or not observer.agrees(handler, p, arg, target, samples):
+        raise diagnose_mismatch(observer, handler, p, arg, target)
+    samples.calls += 1
+    samples.values += 1

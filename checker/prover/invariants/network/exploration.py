@@ -1,0 +1,43 @@
+"""Enumerates all global states within a bound."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
+
+from precede.checker.core.result import SendEvent
+from ...trusted.smt.evaluation import Tables
+from ...trusted.smt.terms import INT
+from ..base.vectorised import InterpretationBatch
+from .observer import Observer
+
+AnyObserver = TypeVar("AnyObserver", bound=Observer)
+
+
+def batch_states(processes: int, states: Sequence[Tables]) -> InterpretationBatch:
+    """Batch global states for evaluation. Quantifiers range over all numbers in keys, and one more at each end."""
+    tables = {id(table): (symbol, table) for state in states for symbol, table in state.items()}.values()
+    keys = {0} | {at[i] for s, table in tables for i, sort in enumerate(s.takes) if sort == INT for at in table}
+    return InterpretationBatch(processes, [min(keys) - 1, *sorted(keys), max(keys) + 1], states)
+
+
+def explore_batches(start: Observer, on_progress: Callable[[str], None]) -> Iterator[InterpretationBatch]:
+    """Yield all global states within the bound, one batch per breadth-first level."""
+    for level in explore_levels(start, on_progress):
+        yield batch_states(start.run.bounds.processes, [one.tabulate_state() for one in level])
+
+
+def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> Iterator[list[AnyObserver]]:
+    """Yield a shortest run to each global state within the bound, one list per breadth-first level."""
+    level, seen = [start], {start.run.global_state()}
+    while level:
+        yield level
+        before, level = level, []
+        for one in before:
+            on_progress(f"checking the invariant: {len(seen):,} global states")
+            for event in one.run.enabled():
+                if not (isinstance(event, SendEvent) and one.is_in_rendezvous()):
+                    (other := one.fork()).take(event)
+                    if (state := other.run.global_state()) not in seen:
+                        seen.add(state)
+                        level.append(other)

@@ -1,0 +1,110 @@
+"""Splits a Python step that contains a loop into the steps of the formulas."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any, cast
+
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import StepTaken
+from precede.models import Message, Packet, Step
+from ...trusted.smt.terms import DEST
+from ...trusted.symexec.concrete import to_immutable
+from ...trusted.symexec.protocol import (
+    Handler,
+)
+from ..base.sampling import Samples
+from .comparison import diagnose_mismatch, to_step_effect
+from .observer import Observer
+from .step_evaluation import StepEffect, evaluate_steps
+
+MAX_ITERATIONS = 200
+"""The number of loop iterations that are tried to reproduce one step of the Python model."""
+
+
+class IteratingObserver(Observer):
+    """An observer for loops. Python delivers three buffered messages in one step, but the formulas take one step for
+    each. This class finds those smaller steps, and records their `intermediate_states`: the invariant must hold there.
+    """
+
+    def _split_into_iterations(
+        self, handler: Handler, p: int, arg: Any, target: StepEffect, samples: Samples, seen: set[Any]
+    ) -> Iterator[list[StepEffect]]:
+        """Yield the ways in which a call of the handler and the iterations after it produce the `target` step."""
+        # Depth-first search: take one step of the formulas, subtract its packets and deliveries from the target, and
+        # let further iterations produce the `rest`. `seen` has the pairs (state, rest) that were tried.
+        final, packets, messages = target
+        sample = self.interpret_call(p, arg, target)
+        for move in handler.moves:
+            for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), sample, samples):
+                (state, step_packets, step_deliveries), remaining_packets = part, Counter(dict(packets))
+                remaining_packets.subtract(dict(step_packets))
+                rest = StepEffect(final, frozenset((+remaining_packets).items()), messages[len(step_deliveries) :])
+                has_other_packets = any(count < 0 for count in remaining_packets.values())
+                if has_other_packets or messages[: len(step_deliveries)] != step_deliveries:
+                    continue
+                if not move.next_loop and rest == (state, frozenset(), ()):
+                    yield [part]
+                elif move.next_loop and (state, rest) not in seen and len(seen) < MAX_ITERATIONS:
+                    seen.add((state, rest))
+                    successor = self.fork()
+                    successor.run.locals[p] = successor.run.locals[p]._replace(state=state)
+                    successor.history = self.history | {DEST: sample.tables[DEST]}
+                    for later_steps in successor._split_into_iterations(move.next_loop, p, None, rest, samples, seen):
+                        yield [part, *later_steps]
+
+    def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
+        """Return whether the formulas of a call allow Python's steps, and allow none if Python gave none."""
+        if not target or not any(move.next_loop for move in handler.moves):
+            return super().agrees(handler, p, arg, target, samples)
+        return all(any(self._split_into_iterations(handler, p, arg, one, samples, set())) for one in target)
+
+    def take(self, event: Event) -> StepTaken:
+        """Take a step. Raises Unsupported if the formulas or the network theory do not describe it."""
+        if not self.protocol.loops:
+            return super().take(event)
+        assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
+        # The step is taken in two forks: whole in `atomic`, to learn its result, and in parts in `stepwise`.
+        self.intermediate_states, p, atomic, stepwise = (), event.process, self.fork(), self.fork()
+        handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
+        if not any(move.next_loop for move in handler.moves):
+            return super().take(event)
+        packets, arg = [to_immutable(one.packet) for one in taken.transmitted], taken.taken or taken.message
+        target = to_step_effect(to_immutable(atomic.run.states[p], self.protocol.state), packets, taken.delivered)
+        parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
+        steps = [
+            Step(state, tuple(sorted(Counter(dict(counts)).elements(), key=packets.index)), delivered)
+            for state, counts, delivered in parts
+        ]
+        reproduced = [one for step in steps for one in step.packets]
+        if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
+            raise diagnose_mismatch(self, handler, p, arg, {target})
+        # Replay each part as a step of a stub model: the first as the event itself, the others as internal steps.
+        for i, step in enumerate(steps):
+            self.intermediate_states += (stepwise.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
+            stepwise.run.calls = cast(ModelCalls, _StubCalls(self.run.calls, (step,) * (event.alternative + 1)))
+            stepwise.continues_call = i > 0
+            Observer.take(stepwise, InternalEvent(p, 0) if i else event)
+        self.history = stepwise.history
+        return self.run.take(event)
+
+
+def _copies_by_receiver(packets: list[Any]) -> list[Packet]:
+    return sorted((one for one in packets if isinstance(one, Packet)), key=lambda one: one.to)
+
+
+class _StubCalls:
+    """A stand-in for the calls of a model that returns the same `steps` from every method, and imposes no order."""
+
+    channel_rule = "unordered"
+
+    def __init__(self, calls: ModelCalls, steps: tuple[Step, ...]) -> None:
+        self._calls = calls
+        self.build_message = lambda *fields: Message(*fields[:3])
+        self.send = self.receive = self.signal = self.internal = lambda *_: steps
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._calls, name)

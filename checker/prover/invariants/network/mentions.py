@@ -1,0 +1,102 @@
+"""Finds the places of a global state that refer to a message."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import Symbol, Term, and_, eq, exists, not_
+from ...trusted.symexec.algorithm import CONTROL, STATE
+from ...trusted.symexec.shapes import Entries, Fields, field_names
+from ...trusted.theories.base.axioms import d, k, t
+from ...trusted.theories.network.axioms import global_symbol
+from ...trusted.theories.network.conditions import NetworkConditions
+from ...trusted.theories.network.redundant_fields import find_collections
+from ...trusted.theories.slots import Slot, find_slots
+from .atoms import (
+    HAS_LEFT,
+    WAS_SENT,
+    Atom,
+    find_relations,
+)
+
+
+class Mention(NamedTuple):
+    """A place that refers to the message k.t: its copy, a signal, or an entry as in "U of k has (k.t, _)".
+
+    A message moves through such places: a queue at its sender, the network, a buffer at its receiver. The families
+    below say where it can be, and what the fields stored with it there tell about other messages.
+    """
+
+    atom: Atom  # says that the place exists: `symbol(*key)`, for some values of `hidden`
+    symbol: Symbol
+    key: Sequence[Term]  # identifies the place; begins with the process that owns or sent it
+    hidden: Sequence[Term]  # the wildcards in the key, printed as _
+    fields: Sequence[Slot]  # the other values stored there, such as the flag `needs`
+    ahead: Symbol | None = None  # as in `Relation`
+    names: Sequence[str] = ()  # for an entry, the names of the parts of its key, without the owner
+
+    @property
+    def owner(self) -> Term:
+        """The process that stores the entry, or that has sent the copy or the signal."""
+        return self.key[0]
+
+    def rename(self, names: dict[Term, Term]) -> Mention:
+        """Return the same mention with other variables."""
+        names = names | {x: smt.fresh(x.sort) for x in self.hidden}
+        key, hidden = ([names.get(x, x) for x in some] for some in (self.key, self.hidden))
+        return self._replace(atom=self.atom.rename(names), key=key, hidden=hidden)
+
+    def satisfying(self, test: Term, text: str, more: Sequence[Term] = ()) -> Atom:
+        """Return the atom "some such mention satisfies `test`"."""
+        return Atom(exists([*self.hidden, *more], and_(self.symbol(*self.key), test)), f"{self.atom.text} {text}", 1.1)
+
+    def fields_of_sort(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
+        """Yield the fields that have a value of this sort at the further arguments `at`, with their names."""
+        for slot in self.fields:
+            function = global_symbol(slot.symbol)
+            if (function.sort, function.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
+                yield function(*self.key, *at), _field_name(slot)
+
+
+def _field_name(slot: Slot) -> str:
+    _, _, name = slot.symbol.name.rpartition(".")
+    return f"item {name}" if name.isdigit() else name
+
+
+def _key_names(shape: Entries | None) -> list[str]:
+    """Return for each part of an entry's key the name of the field that it comes from."""
+    if shape is None or not isinstance(shape.item, Fields):
+        return []
+    names = field_names(shape.item.kind)
+    return [names[place[0]] if names else f"item {place[0]}" for place in shape.keys()]  # noqa: SIM118 (no dict)
+
+
+def has_entry_fields(conditions: NetworkConditions) -> bool:
+    """Return whether queue entries store more than a key and parts of a message or a packet."""
+    relations = find_relations(conditions.protocol, conditions.redundant_fields)
+    return conditions.protocol.is_stepwise and any(x.ahead and _entry_fields(conditions, x.symbol) for x in relations)
+
+
+def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
+    """Return the slots that an entry of this collection stores besides its key."""
+    slots = find_slots(conditions.protocol.state, STATE, STATE)
+    own = (slot for slot in slots if slot.symbol not in conditions.redundant_fields)
+    return [slot for slot in own if global_symbol(slot.symbol).name.startswith(f"{entries.name}.entry")]
+
+
+def find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
+    """Yield the copy of k.t, and each pattern of an entry or signal that names only sent messages in the samples."""
+    slots = find_slots(conditions.protocol.control, CONTROL, CONTROL)
+    metadata = [x for x in slots if x.symbol not in conditions.redundant_fields]
+    shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}
+    yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), metadata)
+    for relation in find_relations(conditions.protocol, conditions.redundant_fields):
+        for key, hidden in relation.key_patterns():
+            if t not in key or k not in key:
+                continue
+            atom = relation.contains(key, hidden)._replace(cost=1)
+            if occurs(and_(not_(eq(k, d)), atom.term)) and not occurs(and_(atom.term, not_(WAS_SENT.term))):
+                fields, names = _entry_fields(conditions, relation.symbol), _key_names(shapes.get(relation.symbol.name))
+                yield Mention(atom, relation.symbol, key, hidden, fields, relation.ahead, names)

@@ -1,0 +1,205 @@
+"""Follows a run of the Python model, and turns its global states into tables."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from copy import copy
+from dataclasses import replace
+from typing import Any, Self
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.local_steps import Transit
+from precede.models import Message, Packet
+from ...trusted.smt import terms as smt
+from ...trusted.smt.evaluation import Interpretation, Tables
+from ...trusted.smt.terms import DEST, PROCESS
+from ...trusted.symexec.algorithm import CONTROL, STATE
+from ...trusted.symexec.concrete import entry_key, has_shape, integers_in, tabulate
+from ...trusted.symexec.heap_queues import NO_TIES
+from ...trusted.symexec.operators import ONLY_ONE
+from ...trusted.symexec.protocol import (
+    FROM,
+    KEY_IS_NUMBER,
+    ONE_DELIVERY,
+    OWN_COPIES,
+    SIGNAL,
+    Handler,
+    SymbolicProtocol,
+)
+from ...trusted.symexec.shapes import Entries
+from ...trusted.symexec.statements import ONE_ITERATION
+from ...trusted.symexec.values import NO_REWRITE, Unsupported
+from ...trusted.theories.base.axioms import CLOCK, COUNT_TO
+from ...trusted.theories.network import axioms
+from ...trusted.theories.network.conditions import DELIVERS_ARRIVED, DELIVERS_OWN_PACKET, TRANSMITTED_ONCE
+from ..base.interpretations import build_interpretation, collect_integers, count_by_sender
+from ..base.sampling import Samples
+from .step_evaluation import StepEffect, evaluate_steps
+
+ONE_BY_ONE = "let each step of `internal` handle one message, or use `precede check`"
+ADVICE = dict.fromkeys((ONE_DELIVERY, DELIVERS_OWN_PACKET, ONE_ITERATION), ONE_BY_ONE) | {
+    KEY_IS_NUMBER: "write the key as (message.sender, message.number)",
+    NO_TIES: "begin each entry with (priority, message.sender, message.number)",
+    ONLY_ONE: "choose the item with min(...), by a key that differs for all items",
+    "two entries with the same key are equal": "let (message.sender, message.number) be a part of each entry or key",
+    "no two entries of a stored tuple have the same numbers": "put the message into each entry, or keep a Counter",
+}
+"""What to write instead, for each condition that the theory needs. No rewrite is known for the others."""
+
+
+class Observer:
+    """A run of the Python model that also keeps the values of the functions of axioms.py, such as ARRIVED.
+
+    `history` has those that never change once set; `tabulate_state` adds the current states and signals.
+    """
+
+    intermediate_states: tuple[Tables, ...] = ()
+    """The intermediate global states of the latest step, if a subclass splits it into parts."""
+    continues_call = False
+    """Whether the next step is such a part, and not the first."""
+
+    def __init__(
+        self, loaded: LoadedModel, protocol: SymbolicProtocol, bounds: Bounds, run_type: type[Run] = Run
+    ) -> None:
+        self.is_rendezvous = bounds.channel == "rendezvous"
+        """A rendezvous is taken in parts: first the send, then all receipts."""
+        bounds = replace(bounds, channel="unordered") if self.is_rendezvous else bounds
+        self.run, self.protocol, self.history = run_type(ModelCalls(loaded, bounds), bounds), protocol, Tables()
+
+    def fork(self) -> Self:
+        """Return a copy of this state that can be continued independently."""
+        other = copy(self)
+        other.run = self.run.branch()
+        return other
+
+    def is_in_rendezvous(self) -> bool:
+        """Return whether a rendezvous is under way, so that no process may send."""
+        return self.is_rendezvous and any(transit.sent for transit in self.run.in_transit.values())
+
+    def take(self, event: Event) -> StepTaken:
+        """Take a step. Raises Unsupported if the network theory does not describe it."""
+        assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
+        p, additions = event.process, defaultdict[smt.Symbol, Any](dict)
+        known_before = count_by_sender(self.run.pasts[p])
+        taken = self.run.take(event)
+        handler = self.find_handler(event, taken.taken)
+        if handler.name == "send":
+            assert taken.message
+            _, t, dests = taken.message
+            for d in self.run.processes:
+                additions[DEST][p, t, d] = d in dests
+                additions[CLOCK][p, t, d] = known_before.get((d,), 0)
+                count = self.history.get(COUNT_TO, {}).get((p, t - 1, d), 0)
+                additions[COUNT_TO][p, t, d] = count + 1 if d in dests else count
+        elif taken.message:
+            additions[axioms.ARRIVED][taken.message.sender, taken.message.number, p] = True
+        if not (self.protocol.traffic.batches and handler.name == "receive"):
+            self._check_deliveries(p, taken, handler)
+        copies = [one.packet for one in taken.transmitted if isinstance(one.packet, Packet)]
+        if self.protocol.traffic.second_copies:
+            self._record_links(p, copies, additions)
+        for packet in () if self.protocol.traffic.second_copies else copies:
+            is_own = packet.message.sender == p
+            is_relayed = self.protocol.relays and (is_own or packet.message == taken.message)
+            require_assumption(
+                is_relayed or (is_own and packet.to in packet.message.dests), OWN_COPIES, handler.location
+            )
+            self._record_copy(p, packet, handler, additions)
+        # Forks share the tables, so these are replaced and not changed.
+        self.history = self.history | {symbol: self.history.get(symbol, {}) | new for symbol, new in additions.items()}
+        return taken
+
+    def _check_deliveries(self, p: int, taken: StepTaken, handler: Handler) -> None:
+        """Require that a step delivers at most one message: the one it handles, or else one that arrived earlier."""
+        require_assumption(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
+        for message in taken.delivered:
+            require_assumption(taken.message in (None, message), DELIVERS_OWN_PACKET, handler.location)
+            arrived_earlier = (message.sender, message.number, p) in self.history.get(axioms.ARRIVED, ())
+            require_assumption(bool(taken.message) or arrived_earlier, DELIVERS_ARRIVED, handler.location)
+
+    def _record_copy(self, p: int, packet: Packet, handler: Handler, additions: Tables) -> None:
+        """Note in `additions` that p transmits this copy, after which others, and with what control information."""
+        key = packet.message.sender, packet.message.number, packet.to
+        before, in_this_step = self.history.get(axioms.TRANSMITTED, {}), additions[axioms.TRANSMITTED]
+        require_assumption(key not in before and key not in in_this_step, TRANSMITTED_ONCE, handler.location)
+        earlier = [*before, *in_this_step]
+        additions[axioms.TRANSMITTED][key], additions[axioms.TRANSMITTER][key] = True, p
+        if self.run.bounds.channel.startswith("fifo"):
+            additions[axioms.OLDER] |= {(k, t, *key): True for k, t, d in earlier if d == packet.to}
+        arguments = tuple(zip(key, axioms.COPY_SORTS, strict=True))
+        tabulate(self.protocol.control, packet.control, f"all {CONTROL}", additions, arguments)
+
+    def _record_links(self, p: int, copies: list[Packet], additions: Tables) -> None:
+        """Note in `additions` that p transmits these packets of a model with second copies, and after which others."""
+        left = self.history.get(axioms.LEFT, {})
+        earlier = [(k, t, d) for k, t, d, transmitter in left if transmitter == p]
+        if not self.continues_call:
+            additions[axioms.LEFT_EARLIER] = {(*key, p): True for key in earlier}
+        for packet in copies:
+            key = packet.message.sender, packet.message.number, packet.to
+            additions[axioms.TRANSMITTED][key] = additions[axioms.LEFT][*key, p] = True
+            if (*key, p) not in left and self.run.bounds.channel.startswith("fifo"):
+                additions[axioms.AHEAD] |= {(k, t, *key, p): True for k, t, d in earlier if d == packet.to}
+
+    def find_handler(self, event: Event | None, transit: Transit | None) -> Handler:
+        """Return the handler that receives this packet, or else that of a send or an internal step."""
+        if transit is None or transit.sent:
+            name = "receive" if transit else "send" if isinstance(event, SendEvent) else "internal"
+            return self.protocol.handler(name)
+        control, processes = transit.packet.control, self.run.bounds.processes
+        kinds = [kind for kind, shape in enumerate(self.protocol.signals) if has_shape(shape, control, processes)]
+        require_assumption(
+            len(kinds) == 1, "different kinds of signals differ in a text", self.protocol.handlers[-2].location
+        )
+        return self.protocol.handler(SIGNAL, kinds[0])
+
+    def tabulate_state(self) -> Tables:
+        """Return the tables of the global functions in the current state."""
+        run, tables = self.run, dict(self.history)
+        tables[smt.FIRST_PROCESS.data] = {(): 1}
+        tables[axioms.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
+        for p, state in run.states.items():
+            tabulate(self.protocol.state, state, f"all {STATE}", tables, ((p, PROCESS),))
+        for transit in run.in_transit.values():
+            if (kind := self.find_handler(None, transit).kind) is not None:
+                numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)
+                one, several = (tables.setdefault(symbol, {}) for symbol in axioms.signal_symbols(self.protocol, kind))
+                key = (transit.packet.sender, transit.packet.to, *(x for x, _ in numbers))
+                if key in one:
+                    several[key] = True
+                else:
+                    one[key] = True
+        return tables
+
+    def interpret_call(self, p: int, arg: Transit | Message | None, results: Any = ()) -> Interpretation:
+        """Build the interpretation of one call at process p; `arg` is the offered packet or the message to send.
+
+        Quantifiers also range over the numbers in `results`.
+        """
+        run, sent, offered = self.run, arg if isinstance(arg, Message) else None, None
+        signal_tables: Tables = {}
+        if isinstance(arg, Transit) and isinstance(arg.packet, Packet) and arg.sent:
+            offered = arg.packet, arg.sent.past
+        elif isinstance(arg, Transit):
+            kind = self.find_handler(None, arg).kind or 0
+            tabulate(self.protocol.signals[kind], arg.packet.control, SIGNAL, signal_tables)
+        local = p, run.states[p], run.pasts[p]
+        sample = build_interpretation(self.protocol, len(run.processes), local, offered, sent)
+        sample.tables |= signal_tables | {DEST: self.history.get(DEST, {}) | sample.tables[DEST]}
+        sample.add_numbers(collect_integers(sample.tables) | integers_in(results))
+        sample.variables |= {FROM: arg.packet.sender} if isinstance(arg, Transit) else {}
+        return sample
+
+    def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
+        """Return whether the formulas of a call give exactly the steps that Python gave."""
+        return evaluate_steps(self.protocol, handler, self.interpret_call(p, arg, tuple(target)), samples) == target
+
+
+def require_assumption(holds: bool, text: str, location: tuple[str, int]) -> None:
+    """Raise Unsupported unless a run satisfies the assumption of the theory that `text` states."""
+    if not holds:
+        raise Unsupported(f"it is not always so that {text}", ADVICE.get(text, NO_REWRITE)).at(location)

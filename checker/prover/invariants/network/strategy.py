@@ -1,0 +1,122 @@
+"""The proof strategies for a model with buffers, relays or signals."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+from precede.checker.core.problem import Problem
+from precede.proofs.framework.solver import defer_signals
+from ...trusted.symexec.algorithm import STATE
+from ...trusted.symexec.buffer_loops import translate_with_loops
+from ...trusted.symexec.delta_encoding import DecodingModel
+from ...trusted.symexec.loop_variables import has_message
+from ...trusted.symexec.protocol import SymbolicProtocol
+from ...trusted.symexec.rewrite_advice import BUFFER_LOOP
+from ...trusted.symexec.shapes import has_groups, walk_shapes
+from ...trusted.symexec.values import Unsupported
+from ...trusted.theories.network.axioms import basic_invariants
+from ...trusted.theories.network.conditions import DeltaConditions, NetworkConditions
+from ...trusted.theories.network.redundant_fields import find_buffer_axis, find_collections, find_id_axis
+from ...trusted.theories.theory import Conjunct
+from ..base.houdini import InvariantSearch
+from ..base.sampling import Samples
+from ..base.strategy import Strategy
+from . import delta_templates
+from .exploration import explore_batches
+from .houdini import NetworkSearch
+from .link_templates import find_batch_conjuncts
+from .loop_observer import IteratingObserver
+from .sampling import RELAY_RUNS, RUNS, sample_protocol
+
+
+class NetworkStrategy(Strategy[SymbolicProtocol]):
+    """The strategy for a model with signals, buffers or relays."""
+
+    theory_type = NetworkConditions
+    skipped_paths: Sequence[str] = ()
+    """Further fields of the state, by their dotted names, for which no candidates are generated."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs. If a loop iterates twice, switch to an encoding with one step per iteration."""
+        protocol = self.encoding
+        if has_groups(protocol.state, protocol.control, *protocol.signals):
+            what = "a set of processes is the key of an entry, and the model is not direct"
+            raise Unsupported(what, "use a process, or (sender, number), as the key").at(
+                protocol.handler("send").location
+            )
+        runs = RELAY_RUNS if protocol.traffic.second_copies else RUNS
+        try:
+            return sample_protocol(self.loaded, protocol, self.bounds, self.on_progress, runs, IteratingObserver)
+        except Unsupported:
+            if protocol.loops or protocol.traffic.batches:
+                raise
+            with defer_signals():
+                protocol = translate_with_loops(self.loaded.model, self.bounds.dests, traffic=protocol.traffic)
+            if not protocol.loops:
+                raise
+        self.encoding = protocol
+        return self.sample_runs()
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search in the network theory."""
+        protocol = self.encoding
+        with defer_signals():
+            conditions = self.theory_type(protocol, self.bounds)
+        skipped = list(self.skipped_paths)
+        if protocol.traffic.batches:
+            hints = [*hints, *find_batch_conjuncts(protocol, samples.interpretations)]
+        else:  # the causal past does not determine a buffer; clauses about the whole system describe it
+            find_axis = find_id_axis if protocol.traffic.second_copies else partial(find_buffer_axis, protocol)
+            skipped += [at for at, shape in find_collections(protocol.state) if find_axis(shape) is not None]
+        if protocol.traffic.second_copies:
+            for symbol, definition in conditions.redundant_fields.items():
+                # A field that is defined as itself, such as the entries of a clock in a dict, still needs a meaning.
+                is_eliminated = protocol.traffic.batches or definition is not symbol(*symbol.axes)
+                skipped += [symbol.name] if is_eliminated and ".entry" in symbol.name else []
+        generators = partial(self.create_generators, samples, skipped)
+        return NetworkSearch(conditions, samples.global_states, generators, hints, self.on_progress, effort, deadline)
+
+    def suggest_rewrite(self) -> str | None:
+        """Return advice if messages wait in a collection whose entries no guess can relate to them."""
+        protocol = self.encoding
+        for path, shape in find_collections(protocol.state) if protocol.loops else ():
+            holds_messages = any(map(has_message, walk_shapes(shape))) and not protocol.traffic.second_copies
+            if holds_messages and find_buffer_axis(protocol, shape) is None:
+                return f"the keys of {path} do not name its messages, so no guess describes it; {BUFFER_LOOP}"
+        return None
+
+    def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
+        """Evaluate the global conjuncts in all reachable states, in breadth-first order."""
+        formulas = [*basic_invariants(self.encoding).values(), *(c.formula for c in conjuncts if not self.is_local(c))]
+        bounds = replace(self.bounds, sends=sends, sends_per_process=None)
+        for level in explore_batches(IteratingObserver(self.loaded, self.encoding, bounds), self.on_progress):
+            yield from [all(map(level.holds, formulas))] * len(level.tables)
+
+
+class DeltaStrategy(NetworkStrategy):
+    """The strategy for a model that transmits differences. It proves a wrapper that also rebuilds the full values."""
+
+    theory_type = DeltaConditions
+
+    def __init__(
+        self, problem: Problem, encoding: SymbolicProtocol, samples: Samples, on_progress: Callable[[str], None]
+    ) -> None:
+        super().__init__(problem, encoding, on_progress)
+        self._samples, self.notes, self.lemmas = samples, {"rebuilt": delta_templates.NOTE}, [delta_templates.LEMMA]
+
+    def sample_runs(self) -> Samples:
+        """Return the samples that were taken to decide that this strategy applies."""
+        return self._samples
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search, with additional candidates about the decoded values."""
+        model = self.loaded.model
+        assert isinstance(model, DecodingModel)
+        more, self.skipped_paths = delta_templates.find_candidates(model, self.encoding, samples.interpretations[STATE])
+        return super().create_search(samples, [*hints, *more], effort, deadline)

@@ -1,0 +1,50 @@
+"""The proof strategy for properties that hold in whatever order packets arrive."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from ..trusted.smt import terms as smt
+from ..trusted.smt.evaluation import holds_in_all
+from ..trusted.symexec.algorithm import CONTROL, STATE
+from ..trusted.symexec.protocol import SymbolicProtocol
+from ..trusted.theories.order_free import OrderFreeConditions
+from ..trusted.theories.slots import find_slots
+from ..trusted.theories.theory import Conjunct
+from .base.houdini import InvariantSearch
+from .base.sampling import Samples
+from .base.strategy import Strategy
+from .network.loop_observer import IteratingObserver
+from .network.sampling import RELAY_RUNS, sample_protocol
+
+
+def find_order_free_candidates(protocol: SymbolicProtocol, samples: Samples) -> Iterator[Conjunct]:
+    """Yield the candidates that hold in the samples: a number is not negative, or a collection has every process."""
+    for holder, shape in ((STATE, protocol.state), (CONTROL, protocol.control)):
+        for slot in find_slots(shape, holder, holder):
+            if slot.symbol.sort == smt.INT:
+                fact, text = smt.le(smt.ZERO, slot.value), f"{slot.text} >= 0"
+            elif slot.symbol.sort == smt.BOOL and set(slot.symbol.takes) == {smt.PROCESS}:
+                fact, text = slot.value, slot.text
+            else:
+                continue
+            formula = smt.forall(slot.symbol.axes, smt.implies(slot.present, fact))
+            if holds_in_all(formula, samples.interpretations[holder]):
+                yield Conjunct(holder, formula, text)
+
+
+class OrderFreeStrategy(Strategy[SymbolicProtocol]):
+    """The strategy for the user's properties of a model that is not direct, and may violate causal order."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs, each up to its first violation of causal order."""
+        return sample_protocol(self.loaded, self.encoding, self.bounds, self.on_progress, RELAY_RUNS, IteratingObserver)
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create a search without the usual templates, which all speak of causal pasts."""
+        names = [item.name for item in self.problem.properties if not isinstance(item, str)]
+        conditions = OrderFreeConditions(self.encoding, self.bounds, names)
+        candidates = [*hints, *find_order_free_candidates(self.encoding, samples)]
+        return InvariantSearch(conditions, [], candidates, self.on_progress, effort, deadline)

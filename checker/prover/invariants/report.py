@@ -1,0 +1,179 @@
+"""Formats the result of `precede prove MODEL` (outcome.py) for the terminal.
+
+A violation is shown with its counterexample. Otherwise the report has, in this order: the scope of the theorem and the
+verdict on each property; the hypotheses; the invariant; what the proof trusts; the long test runs; and, if something is
+not proved, advice on what to try next.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from rich.text import Text
+
+from precede.checker.core.bounds import describe_send_atomicity
+from precede.checker.core.departures import readings_suffix
+from precede.checker.render import report
+from precede.checker.render.report import CHANNEL_TEXT, describe_bounds, format_table, warning_lines
+from precede.checker.render.run_report import counterexample_lines
+from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict
+from ..long_runs.result import LongRuns
+from ..trusted.assumptions import (
+    GENERAL_HYPOTHESES,
+)
+from ..trusted.symexec.algorithm import CONTROL, STATE
+from ..trusted.symexec.protocol import SIGNAL
+from ..trusted.theories.theory import LIVENESS, SYSTEM, Conjunct
+
+if TYPE_CHECKING:
+    from .outcome import Outcome
+
+HEADINGS = {
+    STATE: 'at every process ("known" messages are those in its causal past)',
+    CONTROL: 'on every copy ("earlier" messages are those in the causal past of its send)',
+    SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
+    SYSTEM: "in the whole system (q, e and r are processes, _ is some value; k and d differ unless they are compared)",
+}
+MAX_LOST_SHOWN = 3
+INTERNAL_ERROR = "this is a fault of precede: please report it"
+
+
+def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str, str]) -> Iterator[str]:
+    if not conjuncts:
+        return
+    yield f"\n{title} (k and d are any processes, V[k] is the item of k, k.t is message t of k)"
+    for holder, heading in HEADINGS.items():
+        if texts := [f"    {conjunct.text}" for conjunct in conjuncts if conjunct.holder == holder]:
+            yield from (f"  {heading}", *texts)
+    yield from (f"  {note}" for word, note in notes.items() if any(word in conjunct.text for conjunct in conjuncts))
+    if any("required" in conjunct.text for conjunct in conjuncts):
+        yield '  a message to d is "required" until its delivery at d, or a later message to d, is in the causal past'
+
+
+def format_report(outcome: Outcome) -> Iterator[str | Text]:
+    """Yield the report for the terminal."""
+    loaded = outcome.question.calls.loaded
+    details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
+    details += [f"{name}={value}" for name, value in loaded.settings.items()]
+    heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")
+    if outcome.long_runs and outcome.long_runs.violation:
+        yield heading
+        yield from _format_long_violation(outcome, outcome.long_runs)
+    elif outcome.violated:
+        runs = describe_bounds(outcome.trace.bounds if outcome.trace else outcome.question.bounds)
+        verdict = Text(f"violated: {', '.join(outcome.violated)}; in a run of {runs}", report.STYLES["violated"])
+        shown = counterexample_lines(outcome.trace) if outcome.trace else []
+        yield from report.arrange_report(heading, [verdict, *warning_lines(outcome.warnings)], shown)
+    else:
+        yield heading
+        yield from _format_verdicts(outcome)
+        if outcome.proved:
+            yield from _format_hypotheses(outcome)
+            yield from _format_conjuncts("the invariant", outcome.invariant, outcome.notes)
+            yield from _format_trusted_base(outcome)
+            yield from _format_long_runs(outcome)
+        if outcome.verdict != Verdict.PROVED and outcome.holds_within_bound:
+            yield from _format_advice(outcome)
+
+
+def _format_long_violation(outcome: Outcome, long_runs: LongRuns) -> Iterator[str | Text]:
+    for name, violation in long_runs.violations.items():
+        run = long_runs.find_run(name)
+        yield f"violated: {name}; in a long run ({run.workload}) of {run}"
+        yield f"  {violation}"
+    if outcome.trace is None:
+        yield "no violating run fits into a trace"
+    elif outcome.trace.violation and len(long_runs.violations) > 1:
+        yield f"the counterexample is the run that violates {outcome.trace.violation.property}"
+    if outcome.falsely_proved:
+        yield f"Z3 had proved the property of the translated model; {INTERNAL_ERROR}"
+    else:
+        yield ""
+        yield from _format_property_table(outcome)
+
+
+def _format_verdicts(outcome: Outcome) -> Iterator[str | Text]:
+    """Yield the scope of the theorem with the verdict on each property, or the unsupported code."""
+    bounds = outcome.question.bounds
+    if outcome.outside:
+        yield str(outcome.outside)
+        yield from warning_lines(outcome.warnings)
+    else:
+        word = "proved" if outcome.verdict == Verdict.PROVED else "open: neither proved nor refuted"
+        scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
+        scope += ", no self-addressed messages, "
+        scope += f"any number of crashes{describe_send_atomicity(bounds)}" if bounds.crashes else "no faults"
+        if outcome.question.calls.model.semantic:
+            scope += ", ordering only messages that depend on each other"
+        scope += "" if outcome.has_causal_order_lemma else report.unchecked_order_suffix(outcome.names)
+        yield f"{word} for {scope}"
+        yield from warning_lines(outcome.warnings)
+        yield ""
+        yield from _format_property_table(outcome)
+    if outcome.stopped:
+        yield f"\nincomplete: {outcome.stopped}"
+
+
+def _format_property_table(outcome: Outcome) -> list[Text]:
+    reasons = {name: outcome.why_unproved(name) for name in outcome.names if name not in outcome.violated}
+    reasons |= dict.fromkeys(outcome.only_for_copies, "of copies; signals are skipped, as it cannot be applied to them")
+    return format_table([name, verdict, reasons.get(name) or ""] for name, verdict in outcome.verdicts.items())
+
+
+def _format_hypotheses(outcome: Outcome) -> Iterator[str]:
+    if outcome.hypotheses:
+        yield "\nhypotheses (assumed, not proved)"
+    live = " and ".join(name for name in LIVENESS if name in outcome.proved)
+    for text in outcome.hypotheses:
+        yield f"  {text}" if text in GENERAL_HYPOTHESES else f"  for {live}: {text}"
+
+
+def _format_trusted_base(outcome: Outcome) -> Iterator[str]:
+    bounds = outcome.question.bounds
+    yield "\nwhat the proof rests on"
+    caveat = f"; for {outcome.hard}, other seeds hit the resource limit" if outcome.hard else ""
+    count_text = "1 condition" if outcome.conditions == 1 else f"{outcome.conditions} conditions, each"
+    yield f"  Z3 proved {count_text} with {counted(outcome.seeds, 'seed')}{caveat}"
+    if outcome.has_causal_order_lemma:
+        yield "  they include those of CausalOrder, which the proof uses as a lemma"
+    yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
+    yield f"  the translation is not verified; it agreed with Python on {outcome.values:,} values in random runs"
+    for count, what, sends in (
+        (outcome.explored, "process states and copies", bounds.sends),
+        (outcome.global_states, "global states", outcome.global_sends),
+    ):
+        if count:
+            runs = f"runs of {bounds.processes} processes with at most {counted(sends, 'send')}"
+            yield f"  checked without Z3: the invariant holds of all {count:,} {what} in {runs}"
+    yield f"  not mechanised: {'; '.join(text for text in outcome.on_paper if text not in outcome.hypotheses)}"
+
+
+def _format_long_runs(outcome: Outcome) -> Iterator[str]:
+    if outcome.long_runs:
+        yield "\nlong runs of the Python model, without Z3, found no violation"
+        yield from (f"  {line}" for line in outcome.long_runs.lines())
+
+
+def _format_advice(outcome: Outcome) -> Iterator[str]:
+    if outcome.lost:
+        yield "\nguesses that held in the sampled runs, and could not be proved; the first often points to a bug"
+        for conjunct, step in list(outcome.lost.items())[:MAX_LOST_SHOWN]:
+            yield f"  lost at {step.where}: the guess that {conjunct.text}"
+        if len(outcome.lost) > MAX_LOST_SHOWN:
+            yield f"  and {len(outcome.lost) - MAX_LOST_SHOWN} more, which --json lists"
+    elif outcome.reasons and not outcome.proved:
+        title = "guesses that held in the sampled runs; they are not proved, and would not be enough"
+        yield from _format_conjuncts(title, outcome.guessed, outcome.notes)
+    yield f"\nnothing is violated in the runs of {describe_bounds(outcome.question.bounds)}"
+    if not outcome.proved:  # otherwise they are listed with the proof
+        yield from _format_long_runs(outcome)
+    if outcome.rewrite:
+        yield f"next: {outcome.rewrite}"
+    elif outcome.reasons:
+        more_effort = "; or try --effort 5, since the search hit a limit" if outcome.hit_limit else ""
+        yield (
+            "next: look for a larger counterexample with `precede check --search directed`; or say what a variable "
+            f"means with --hint file.py:function{more_effort}"
+        )

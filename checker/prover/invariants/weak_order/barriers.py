@@ -1,0 +1,40 @@
+"""Guesses which events of a model are barriers."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator
+from itertools import product
+
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import Term
+from ...trusted.symexec.algorithm import DEPENDS_ON, ME, STATE, Action, SymbolicAlgorithm
+from ...trusted.theories.weak_order.axioms import Barriers
+
+MAX_BARRIER_TESTS = 6
+"""The number of a step's Boolean subterms that are tried as the definition of a barrier."""
+
+
+def find_predicates(action: Action | None, holder: str, variables: Container[Term]) -> list[Term]:
+    """Return a step's Boolean subterms that read only `holder` and these variables, and their negations."""
+
+    def fits(term: Term) -> bool:
+        is_local = all(symbol.role == holder for symbol in term.symbols)
+        return is_local and term.sort == smt.BOOL and term.op != "const" and all(x in variables for x in term.free)
+
+    todo, found = [cell.value for cell in action.cells] if action else [], dict[Term, None]()
+    seen = set(todo)
+    for term in todo:
+        if fits(term):
+            found |= {term: None, smt.not_(term): None}
+        todo += [part for part in term.args if part not in seen]
+        seen.update(term.args)
+    return list(found)[: 2 * MAX_BARRIER_TESTS]
+
+
+def guess_barriers(algorithm: SymbolicAlgorithm) -> Iterator[Barriers]:
+    """Yield the definitions of barriers to try, built from the tests in `send` and `internal`."""
+    sends, internals = (find_predicates(step, STATE, (ME, DEPENDS_ON)) for step in (algorithm.send, algorithm.internal))
+    internals = [smt.FALSE, smt.TRUE, *internals] if algorithm.internal else [smt.FALSE]
+    for send, internal in product([smt.TRUE, *sends], internals) if algorithm.semantic else ():
+        # A barrier's own message is awaited at once by nobody, by its sender, or by its receivers too.
+        yield from (Barriers(send, internal, *own) for own in ((False, False), (True, False), (True, True)))

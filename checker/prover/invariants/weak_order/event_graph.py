@@ -1,0 +1,104 @@
+"""The events of runs, with their dependencies."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+from precede.checker.core.causal_past import Past, Sent
+from precede.checker.core.model_calls import ModelCalls
+from precede.models import Packet
+from ...trusted.smt.evaluation import Interpretation, Tables
+from ...trusted.smt.terms import Term
+from ...trusted.symexec.algorithm import DEPENDS_ON, ME, STATE, SymbolicAlgorithm
+from ...trusted.symexec.concrete import tabulate
+from ..base.interpretations import collect_integers
+
+
+class EventNode:
+    """A process at its start or after one of its events, under semantic order.
+
+    `before` is its previous node, `sent` the send if the event is one, `send_node` the node of the send if it is a
+    delivery, and `depends_on` the number of the earlier event of the process on which it depends.
+    """
+
+    def __init__(
+        self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
+        send_node: EventNode | None = None,
+    ) -> None:  # fmt: skip
+        self.process, self.before, self.sent = process, before, sent
+        self.depends_on, self.send_node = depends_on, send_node
+        self.timeline: tuple[EventNode, ...] = (*(before.timeline if before else ()), self)
+        """The nodes of this process up to this one, indexed by event number."""
+        # An event depends directly on the event that it names, and a delivery also on its send.
+        sources = [x for x in (before and before.timeline[depends_on], send_node) if x]
+        own = [sent.message] if sent else []
+        self.dependencies: frozenset[Any] = frozenset(own).union(*(x.dependencies for x in sources))
+        """The messages that this event sends or depends on."""
+        self.known: frozenset[EventNode] = frozenset([self]).union(*(x.known for x in (before, send_node) if x))
+        """The nodes in the causal past of this one, including itself."""
+
+
+class EventGraph:
+    """The interned event nodes of one model with a fixed number of processes, and the model's step at each."""
+
+    def __init__(self, calls: ModelCalls, algorithm: SymbolicAlgorithm, processes: int) -> None:
+        self.calls, self.algorithm, self.processes = calls, algorithm, processes
+        self.step, self.holds = cache(self._step), cache(self._holds)
+        self._interpretation = cache(self._interpret_pre_state)
+        self._nodes: dict[Any, EventNode] = {}
+        self._sends: dict[int, tuple[Sent, EventNode]] = {}  # by identity: a Sent with events is slow to hash
+
+    def node_at(self, process: int, past: Past) -> EventNode:
+        """Return the node of a process with this past."""
+        node = self._intern(process)
+        for kind, sent, depends_on in past.events:
+            send_node = self.node_of_send(sent) if sent and kind != "send" else None
+            node = self._intern(process, node, sent, depends_on, send_node)
+        return node
+
+    def node_of_send(self, sent: Sent) -> EventNode:
+        """Return the node just after a send."""
+        if id(sent) not in self._sends:
+            sender = sent.message.sender
+            node = self._intern(sender, self.node_at(sender, sent.past), sent, sent.depends_on or 0)
+            self._sends[id(sent)] = (sent, node)
+        _, node = self._sends[id(sent)]
+        return node
+
+    def _intern(
+        self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
+        send_node: EventNode | None = None,
+    ) -> EventNode:  # fmt: skip
+        if (key := (process, before, sent and sent.message, depends_on, send_node)) not in self._nodes:
+            self._nodes[key] = EventNode(process, before, sent, depends_on, send_node)
+        return self._nodes[key]
+
+    def state(self, node: EventNode) -> Any:
+        """Return the model's state at a node. `depends_on` identifies the alternative that each event took."""
+        return self.step(node).state if node.before else self.calls.start(node.process)
+
+    def _step(self, node: EventNode) -> Any:
+        state, p = self.state(node.timeline[-2]), node.process
+        if node.send_node:
+            steps = self.calls.receive(state, next(x for x in self.step(node.send_node).packets if x.to == p))
+        else:
+            steps = self.calls.send(state, node.sent.message) if node.sent else self.calls.internal(p, state)
+        return next(step for step in steps if step.depends_on == node.depends_on)
+
+    def _interpret_pre_state(self, node: EventNode) -> Interpretation:
+        tables = Tables()
+        tabulate(self.algorithm.state, self.state(node.timeline[-2]), STATE, tables)
+        numbers = sorted({*range(len(node.timeline)), *collect_integers(tables)})
+        return Interpretation(self.processes, numbers, tables, {ME: node.process, DEPENDS_ON: node.depends_on})
+
+    def _holds(self, test: Term, node: EventNode) -> bool:
+        """Evaluate a formula in the state before the event."""
+        return bool(test.data if test.op == "const" else self._interpretation(node).evaluate(test))
+
+    def find_sends(self, packet: Packet, past: Past) -> list[Sent]:
+        """Return the sends after this past that transmit the packet: one for each dependency that yields it."""
+        if not self.algorithm.semantic:
+            return [Sent(packet.message, past)]
+        steps = self.calls.send(self.state(self.node_at(packet.sender, past)), packet.message)
+        return [Sent(packet.message, past, step.depends_on) for step in steps if packet in step.packets]

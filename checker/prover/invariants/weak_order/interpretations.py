@@ -1,0 +1,127 @@
+"""Computes the tables of the weak-order theory for a state or a copy."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from functools import cache
+from typing import Any, NamedTuple
+
+from precede.checker.core.causal_past import Past, Sent
+from precede.models import Packet
+from ...trusted.smt.evaluation import Interpretation
+from ...trusted.symexec.algorithm import CONTROL, STATE
+from ...trusted.theories.weak_order import axioms as weak
+from ...trusted.theories.weak_order.axioms import Barriers
+from ..base.interpretations import build_interpretation, count_by_sender
+from .event_graph import EventGraph, EventNode
+
+Counts = Counter[tuple[int, ...]]
+"""A table of numbers. `|` is the maximum of two tables."""
+
+
+class CounterTables(NamedTuple):
+    """The values of the `PastCounters` of a set of messages."""
+
+    known: Counts
+    seen: Counts
+    covered: Counts
+
+    def merge(self, other: CounterTables) -> CounterTables:
+        """Return the counters of the union of both sets."""
+        return CounterTables(self.known | other.known, self.seen | other.seen, self.covered | other.covered)
+
+
+class ViewTables(NamedTuple):
+    """The counters of a whole causal `past`, and of its part that is `awaited`."""
+
+    past: CounterTables
+    awaited: CounterTables
+
+    def after_barrier(self, test: bool) -> ViewTables:
+        """Return the tables in which the whole past is awaited if the test holds."""
+        return ViewTables(self.past, self.past) if test else self
+
+
+class InterpretationBuilder:
+    """Builds the interpretations of states and of copies for one choice of barriers."""
+
+    def __init__(self, graph: EventGraph, barriers: Barriers) -> None:
+        self.graph, self.barriers = graph, barriers
+        self._tables_after: Callable[[EventNode], ViewTables] = cache(self._compute_tables)
+
+    def is_barrier(self, node: EventNode) -> bool:
+        """Return whether this send or internal event is a barrier."""
+        return self.graph.holds(self.barriers.send if node.sent else self.barriers.internal, node)
+
+    def tables_before(self, node: EventNode) -> ViewTables:
+        """Return the tables before a send or an internal event, but after its barrier."""
+        return self._tables_after(node.timeline[-2]).after_barrier(self.is_barrier(node))
+
+    def _compute_tables(self, node: EventNode) -> ViewTables:
+        """Compute the counters (known, seen, covered) after an event, as `View.after_send` and `after_delivery` do."""
+        if node.before is None:
+            nothing = CounterTables(Counts(), Counts(), Counts())
+            return ViewTables(nothing, nothing)
+        if node.sent is None:  # an internal event
+            return self.tables_before(node)
+        send, (sender, number, dests), p = node.send_node or node, node.sent.message, node.process
+        (known, seen, covered), awaited = self.tables_before(send)
+        waited = awaited.known | Counts({(sender,): number - 1})  # the awaited messages, and the sender's earlier ones
+        past = CounterTables(
+            known | Counts({(sender,): number}),
+            seen | Counts({(sender, sender): number, (sender, p): number}),
+            covered | Counts({(k, d): t for (k,), t in waited.items() for d in dests}),
+        )
+        awaits_own_message = self.barriers.at_receiver if node.send_node else self.barriers.at_sender
+        sent = ViewTables(past, awaited).after_barrier(awaits_own_message and self.is_barrier(send))
+        if node.send_node is None:  # a send; a delivery goes on to merge these tables into the receiver's
+            return sent
+        mine = self._tables_after(node.before)
+        past, awaited = mine.past.merge(sent.past), mine.awaited.merge(sent.awaited)
+        seen_here = Counts({(k, p): min(t, past.seen[k, p]) for (k,), t in awaited.known.items()})
+        return ViewTables(past, awaited._replace(seen=awaited.seen | seen_here))
+
+    def interpret_state(self, process: int, state: Any, past: Past) -> Interpretation:
+        """Build the interpretation of a process."""
+        interpretation = build_interpretation(self.graph.algorithm, self.graph.processes, state=(process, state, past))
+        node = self.graph.node_at(process, past)
+        return _add_view(interpretation, STATE, past, node, node, self._tables_after(node))
+
+    def interpret_copy(self, packet: Packet, sent: Sent) -> Interpretation:
+        """Build the interpretation of a copy."""
+        interpretation = build_interpretation(self.graph.algorithm, self.graph.processes, copy=(packet, sent.past))
+        send = self.graph.node_of_send(sent)
+        interpretation.tables[weak.COPY_DEPENDS_ON.data] = {(): send.depends_on}
+        interpretation.tables[weak.IS_BARRIER.data] = {(): self.is_barrier(send)}
+        return _add_view(interpretation, CONTROL, sent.past, send.timeline[-2], send, self.tables_before(send))
+
+
+def tabulate_seen(past: Past) -> dict[tuple[int, ...], int]:
+    """Compute the table of `PastCounters.seen` for a whole past."""
+    own: dict[tuple[int, ...], int] = {(k, k): t for k, t in sorted(one.id for one in past.sent)}
+    return {**own, **{(k, d): t for (k, t), d in sorted(past.delivered)}}
+
+
+def _add_view(
+    interpretation: Interpretation, holder: str, past: Past, node: EventNode, last: EventNode, view_tables: ViewTables
+) -> Interpretation:
+    """Add the view at `node`, and the dependencies of the events up to `last`, to the interpretation."""
+    events = Counts((x.process,) for x in node.known if x.before)
+    delivered = {(k, t, d): True for (k, t), d in past.delivered}
+    whole = count_by_sender(past), tabulate_seen(past), view_tables.past.covered
+    view: list[Any] = [*whole, *view_tables.awaited, events, delivered]
+    tables = interpretation.tables
+    tables |= zip(weak.view_symbols(holder), view, strict=True)
+    for symbol in (weak.DEPENDS, weak.HIGHEST, weak.HIGHEST_TO, weak.SEEN_BEFORE, weak.DELIVERED_BEFORE):
+        tables[symbol] = {}
+    for one in past.sent:
+        tables[weak.SEEN_BEFORE] |= {(*one.id, *at): t for at, t in tabulate_seen(one.past).items()}
+        tables[weak.DELIVERED_BEFORE] |= {(*one.id, *m, d): True for m, d in one.past.delivered}
+    for event in last.known:
+        q, u = event.process, len(event.timeline) - 1
+        for k, t, dests in sorted(event.dependencies):
+            tables[weak.DEPENDS][q, u, k, t], tables[weak.HIGHEST][q, u, k] = True, t
+            tables[weak.HIGHEST_TO] |= {(q, u, k, d): t for d in dests}
+    interpretation.add_numbers(range(max(len(x.timeline) for x in last.known)))
+    return interpretation

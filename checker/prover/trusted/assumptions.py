@@ -1,0 +1,21 @@
+"""The steps of a proof that Z3 does not check, in the words in which `precede prove` reports them.
+
+A *lemma* is an argument that is not mechanised: the docstrings of the theories give it in words. A *hypothesis* is an
+assumption about the run, such as fairness, without which the theorem may be false.
+"""
+
+from __future__ import annotations
+
+from .symexec import hypotheses as translation_hypotheses
+
+FINITE_PAST_LEMMA = "a causal past is finite"
+CRASH_LEMMA = "a crashed process, and a packet that its crash cuts off, behave like slow ones that have not moved yet"
+CRASH_LIVENESS_LEMMA = (
+    "at the end of a fair run, each packet that no crash has cut off has reached its receiver if that is up and "
+    "accepts it, and a process that lacks a message which it is owed lacks an earliest one"
+)
+TERMINATION_HYPOTHESIS = "the model's recursion or `while` loop ends in every call"
+GENERAL_HYPOTHESES = (TERMINATION_HYPOTHESIS, *translation_hypotheses.ALL)
+"""The hypotheses on which every property relies. Fairness matters only to liveness."""
+FAIR_RECEIPTS = "a copy that stays ready is received in the end (weak fairness)"
+FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is taken in the end (weak fairness)"

@@ -1,0 +1,76 @@
+"""Says which problems the prover accepts, and which conjuncts an invariant must contain to prove a property.
+
+A built-in property such as CausalOrder is proved by the goals of a theory. A user's property, and Minimality, are
+statements about every state or every packet instead: such a property is proved by making it a part of the invariant.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import UserProperty
+from precede.checker.support.errors import UsageError
+from precede.models import Model
+from .symexec.algorithm import SymbolicAlgorithm
+from .symexec.protocol import SymbolicProtocol
+from .theories.theory import Conjunct, Theory
+from .theories.user_properties import minimality_conjuncts, translate_property
+from .theories.weak_order.conditions import WeakConditions
+from .theories.weak_order.user_properties import WeakPropertyInterpreter
+
+PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality", "Agreement", "FifoOrder")
+
+
+def require_provable(problem: Problem) -> None:
+    """Raise UsageError if the problem has faults, destinations or built-in properties that no theory covers."""
+    bounds = problem.bounds
+    if bounds.duplicates or bounds.losses or bounds.restarts:
+        raise UsageError("a proof covers no faults other than crashes: use `precede check`")
+    if bounds.self_addressed != "forbidden" or bounds.groups or problem.scenario:
+        raise UsageError("a proof covers no groups, scenarios or messages to oneself: use `precede check`")
+    for name in problem.properties:
+        if isinstance(name, str) and name not in PROVABLE:
+            raise UsageError(f"{name} cannot be proved: choose among {', '.join(PROVABLE)} with --property")
+    if problem.calls.model.semantic and "Minimality" in problem.properties:
+        raise UsageError("Minimality cannot be proved under semantic order: name other properties with --property")
+
+
+class Requirements(NamedTuple):
+    """The statements that were written in Python, as conjuncts."""
+
+    conjuncts: dict[str, list[Conjunct]]
+    """By name, the conjuncts of each user's property, of each hint, and of Minimality."""
+    hints: list[Conjunct]
+    """Those of the user's properties and hints. The proof of any property may try them as candidates."""
+    is_weak_order: bool
+    """Whether they describe causal pasts with the functions of the weak-order theory."""
+
+    def has(self, conjunct: Conjunct) -> bool:
+        """Return whether the conjunct is one of these, and so was not guessed."""
+        return any(conjunct in some for some in self.conjuncts.values())
+
+    def fits(self, theory: Theory) -> bool:
+        """Return whether the conjuncts use the functions of this theory."""
+        return self.is_weak_order == isinstance(theory, WeakConditions)
+
+
+def translate_requirements(
+    problem: Problem, hints: Sequence[UserProperty], encoding: SymbolicAlgorithm | SymbolicProtocol, is_weak_order: bool
+) -> Requirements:
+    """Translate the problem's properties and the hints; `encoding` is the model as formulas. Raises Unsupported."""
+    model = problem.calls.loaded.model
+    written = [item for item in (*problem.properties, *hints) if not isinstance(item, str)]
+    conjuncts = {item.name: [translate_user_property(item, model, encoding, is_weak_order)] for item in written}
+    candidates = [conjunct for (conjunct,) in conjuncts.values()]
+    if "Minimality" in problem.properties and problem.calls.has_facts():
+        conjuncts["Minimality"] = minimality_conjuncts(model, encoding)
+    return Requirements(conjuncts, candidates, is_weak_order)
+
+
+def translate_user_property(
+    item: UserProperty, model: Model, encoding: SymbolicAlgorithm | SymbolicProtocol, is_weak_order: bool
+) -> Conjunct:
+    """Translate one property or hint, for the weak-order theory or for any other. Raises Unsupported."""
+    return translate_property(item, model, encoding, WeakPropertyInterpreter(model) if is_weak_order else None)

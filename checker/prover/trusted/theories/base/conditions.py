@@ -1,0 +1,108 @@
+"""Verification conditions of an inductive proof. Each is about one step of one process and at most one copy.
+
+The induction runs over the steps of a run up to its first violation of causal order. So only deliveries in causal order
+must preserve a conjunct of the invariant, and the first goal shows that there are no other deliveries. ME takes the
+step. A copy is a message to one destination; a direct model has no buffers, relays or control messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import product
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.problem import Problem
+from ...smt import terms as smt
+from ...smt.terms import Term, message_group
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
+from ..theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Theory
+from . import axioms
+
+
+class DirectConditions(Theory):
+    """The conditions of a direct model, for the load and the channels of `bounds`."""
+
+    pasts = axioms.PAST_AFTER
+    at_delivery: tuple[Term, ...] = (axioms.DELIVERABLE,)
+    """`pasts` is the past of ME after each step; `at_delivery` holds at every delivery in causal order."""
+
+    def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
+        super().__init__(bounds)
+        self.algorithm, receive = algorithm, algorithm.receive
+        # The guard of `receive` must be false while some k.t is missing (safety), and true once none is (liveness).
+        fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
+        k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
+        too_early = (*fifo, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
+        accepts_if_deliverable = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
+        side_conditions = [
+            Condition(action.name, location, fifo if action is receive else (), formula, text)
+            for action in (algorithm.start, algorithm.send, receive)
+            for formula, text, location in dict.fromkeys(action.obligations)
+        ]
+        self.goals = {
+            "CausalOrder": [at_step(receive, too_early, smt.not_(receive.guard), WAITS_LONG_ENOUGH), *side_conditions],
+            "Delivery": accepts_if_deliverable, "NoNeedlessDelay": accepts_if_deliverable,
+            "Integrity": [],  # each copy is taken once, and by the side conditions it delivers its own message only
+        }  # fmt: skip
+        self.vacuity_checks = [
+            [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
+            [at_step(receive, (receive.guard, *self.at_delivery), smt.FALSE, "no delivery happens")],
+        ]
+
+    def covers(self, problem: Problem) -> bool:
+        """Return whether the model is direct, and must keep causal order in full."""
+        return super().covers(problem) and has_direct_runs(problem) and not problem.calls.model.semantic
+
+    def liveness_conditions(self, name: str, bounds: Bounds) -> list[Condition] | None:
+        """Return those of Delivery if sends are atomic: all copies are then on their way, whoever crashes."""
+        return None if bounds.cuts_sends else self.goals["Delivery"]
+
+    def _preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
+        start, send, receive = self.algorithm.start, self.algorithm.send, self.algorithm.receive
+        if conjunct.holder == CONTROL:
+            goal = smt.expand(smt.substitute(conjunct.formula, {SENDER: ME}), _post_state(send, self.pasts))
+            return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, conjunct.text)]
+        return [
+            at_step(step, assumed, smt.expand(conjunct.formula, _post_state(step, self.pasts)), conjunct.text)
+            for step, assumed in ((start, ()), (send, (send.guard,)), (receive, (receive.guard, *self.at_delivery)))
+        ]
+
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
+        """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
+        assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
+        invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
+        symbols = smt.and_(*invariant).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
+        hypotheses = [*self.relevant_axioms(condition, symbols | {axioms.LATEST}), *condition.assumed]
+        specialise = self.specialise
+        return list(map(specialise, hypotheses)), specialise(condition.goal), list(map(specialise, invariant))
+
+
+def has_direct_runs(problem: Problem) -> bool:
+    """Return whether each copy leaves in its send, and is delivered in a receipt that is a step of its own."""
+    return problem.calls.model.direct and problem.bounds.channel != "rendezvous"
+
+
+def instantiation_hints(symbols: frozenset[smt.Symbol], k: Term, t: Term) -> Iterator[Term]:
+    """Yield vacuous equations that lead Z3 to instantiate the algorithm's sets with the message k.t.
+
+    Z3 instantiates a quantifier only with terms that occur in the query. An equation `fresh variable = S(k, t)` says
+    nothing, but makes S(k, t) occur.
+    """
+    for symbol in sorted(symbols):
+        if 1 in map(symbol.takes.count, (smt.INT, smt.GROUP)) and smt.BOOL not in symbol.takes:
+            count = axioms.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))
+            numbers = (t, count) if smt.GROUP in symbol.takes else (t,)
+            options = {smt.INT: numbers, smt.PROCESS: (k, ME), smt.GROUP: (message_group(k, t),)}
+            for args in product(*(options[sort] for sort in symbol.takes)):
+                yield smt.eq(smt.fresh(symbol.sort), symbol(*args))
+
+
+def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
+    """Build a condition about a step of a direct model."""
+    return Condition(action.name, action.location, assumed, goal, text)
+
+
+def _post_state(action: Action, past_after: dict[str, axioms.SymbolicPast]) -> dict[smt.Symbol, Term]:
+    """Define the state and its past after the step, and any copy sent with its past, in terms of the pre-state."""
+    pasts = axioms.define_past(STATE, past_after[action.name]) | axioms.define_past(CONTROL, axioms.STATE_PAST)
+    return pasts | {cell.symbol: cell.value for cell in action.cells}

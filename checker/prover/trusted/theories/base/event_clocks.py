@@ -1,0 +1,47 @@
+"""The theory of a direct model whose clock also advances at deliveries."""
+
+from __future__ import annotations
+
+from precede.checker.core.problem import Problem
+from ...smt import terms as smt
+from ...symexec.algorithm import DEST, ME, NUMBER, SENDER, SymbolicAlgorithm
+from ..theory import has_only_built_in_goals
+from . import axioms
+from .axioms import CLOCK, d, k
+from .conditions import DirectConditions
+
+_PAST_AFTER_DELIVERY = axioms.PAST_AFTER["receive"]
+_NEXT_NUMBER = smt.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
+
+
+def ignores_message_numbers(algorithm: SymbolicAlgorithm) -> bool:
+    """Return whether message numbers serve only as identifiers, so that the proof may renumber the messages."""
+    for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
+        # NUMBER may occur only to ask where this message goes. Replacing those questions must make it disappear.
+        *_, destination = DEST.axes
+        any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(destination)}
+        for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
+            reads_other_message = any(read.args[:2] != (sender, NUMBER) for read in smt.find_applications(term, [DEST]))
+            if reads_other_message or NUMBER in smt.expand(term, any_dests).free:
+                return False
+    return True
+
+
+class EventConditions(DirectConditions):
+    """Verification conditions in which a receipt is the delivery followed by the send to nobody."""
+
+    pasts = axioms.PAST_AFTER | {"receive": _PAST_AFTER_DELIVERY.after_send(ME, _NEXT_NUMBER)}
+    at_delivery = (
+        axioms.DELIVERABLE,
+        smt.forall([d], smt.not_(DEST(ME, _NEXT_NUMBER, d))),
+        smt.forall([k], smt.eq(CLOCK(ME, _NEXT_NUMBER, k), _PAST_AFTER_DELIVERY.known(k))),
+    )
+
+    def covers(self, problem: Problem) -> bool:
+        """Return whether nothing can notice the extra messages: not the model, the load, or a property."""
+        return (
+            super().covers(problem)
+            and ignores_message_numbers(self.algorithm)
+            and self.load != "broadcast"
+            and has_only_built_in_goals(problem.properties)
+        )

@@ -1,0 +1,87 @@
+"""Finds the token of a model, and says what follows from its uniqueness."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import BOOL, Symbol, Term, and_, exists, implies, not_, or_
+from ...symexec import values as sym
+from ...symexec.algorithm import ME, STATE
+from ...symexec.protocol import Handler, Move, SymbolicProtocol
+from ..base import axioms as base
+from ..slots import find_slots
+from ..theory import SYSTEM, Conjunct
+from .axioms import LATER, NOW, OTHER_PROCESS_STEP, THEN
+
+AT_MOST_ONE_TOKEN = Symbol("at most one token", (), BOOL)
+"""Stands for uniqueness of the token. A step proves it by `Token.is_conserved`, and uses it by `Token.consequences`."""
+
+
+class Token(NamedTuple):
+    """ME has the token if its state satisfies `held`, which `text` describes. Signals of the `kinds` carry it."""
+
+    held: Term
+    text: str
+    kinds: frozenset[int]
+
+    @property
+    def uniqueness(self) -> Conjunct:
+        """The conjunct "there is at most one token"."""
+        text = f"there is at most one token: in a signal, or at a process where {self.text}"
+        return Conjunct(SYSTEM, AT_MOST_ONE_TOKEN(), text)
+
+    def is_conserved(self, handler: Handler, move: Move) -> Term:
+        """Return the formula "at most one process starts with the token", or "this move creates no token"."""
+        held_after = _after_move(self.held, move)
+        if handler.name == "start":
+            other = smt.fresh(smt.PROCESS)
+            return implies(and_(held_after, smt.substitute(held_after, {ME: other})), smt.eq(other, ME))
+        signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
+        tokens_after = [sym.Branch((), held_after, None), *signals]
+        had_token = smt.TRUE if handler.kind in self.kinds else self.held
+        return and_(
+            not_(sym.has_several(tokens_after)),
+            implies(or_(*(exists(b.bound, b.test) for b in tokens_after)), had_token),
+        )
+
+    def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
+        """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
+        if step == OTHER_PROCESS_STEP:
+            yield from (implies(self.held, same) for same in NOW.same_messages(LATER))
+        if kind in self.kinds:
+            yield from (not_(self.held), *THEN.same_messages(NOW))
+
+
+def _after_move(test: Term, move: Move) -> Term:
+    return smt.expand(test, {cell.symbol: cell.value for cell in move.cells})
+
+
+def _may_set(handler: Handler, held: Term) -> bool:
+    """Return whether some move of the handler may change the predicate `held` from false to true."""
+    return not all(is_valid(implies(and_(move.guard, _after_move(held, move)), held)) for move in handler.moves)
+
+
+def find_token(protocol: SymbolicProtocol) -> Token | None:
+    """Find a state predicate that every send needs, that at most one process has at first, and that signals set."""
+    start, enabled = protocol.handler("start"), protocol.handler("send").enabled
+    for held, text in _candidate_predicates(protocol, enabled):
+        if is_valid(implies(enabled, held)):
+            kinds = frozenset(one.kind for one in protocol.handlers if one.kind is not None and _may_set(one, held))
+            token, start_axioms = Token(held, text, kinds), and_(*base.step_axioms("start", "broadcast"))
+            if kinds and is_valid(implies(start_axioms, token.is_conserved(start, start.moves[0]))):
+                return token
+    return None
+
+
+def _candidate_predicates(protocol: SymbolicProtocol, enabled: Term) -> Iterator[tuple[Term, str]]:
+    """Yield the tests of one variable that may mean "ME has the token", given the guard of `send`."""
+    for slot in find_slots(protocol.state, STATE, STATE):
+        if slot.symbol in enabled.symbols and not slot.symbol.takes:
+            if slot.symbol.sort == BOOL:
+                yield from ((slot.value, f"{slot.text} is true"), (not_(slot.value), f"{slot.text} is false"))
+            for part in smt.conjuncts(enabled):
+                if part.symbols - {smt.RANK} == {slot.symbol} and part.free.keys() <= {ME}:
+                    yield part, f"{slot.text} allows a send"

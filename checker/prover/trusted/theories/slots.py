@@ -1,0 +1,94 @@
+"""Lists the stored variables of a model as SMT functions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from ..smt import terms as smt
+from ..smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_
+from ..symexec.algorithm import CONTROL, ME, SENDER, STATE, TO
+from ..symexec.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, field_names, non_key_shape
+from ..symexec.values import Maybe, Words
+
+ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}
+LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", smt.GROUP: "gh"}
+
+
+@dataclass(frozen=True)
+class Slot:
+    """A stored number, flag or set, as a function of its indices (axes): a matrix is a function of two processes."""
+
+    holder: str  # where it is stored: STATE, or CONTROL for a copy
+    symbol: Symbol  # the function
+    present: Term  # true of the indices at which it exists, such as the keys of a dictionary
+    text: str  # as printed: "LAST[k][d]" for a number, "LOG has (k, t)" for membership in a set
+    letters: tuple[str, ...]  # the printed names of the indices
+    is_dict: bool = False  # whether it says which keys a dict has
+    collection: str = ""  # for membership in a collection, the printed name of that collection: "LOG"
+
+    @property
+    def value(self) -> Term:
+        """The function applied to its own argument variables (its axes)."""
+        return self.symbol(*self.symbol.axes)
+
+    def describe(self, names: Sequence[str]) -> str:
+        """Return the description with other names for the axes."""
+        new = dict(zip(self.letters, names, strict=True))
+        return re.sub(r"(?<=[\[( ])\w+", lambda word: new.get(word[0], word[0]), self.text)
+
+    def axes(self, sort: str) -> dict[Term, str]:
+        """Return the axes of one sort, with their letters."""
+        return {x: name for x, name in zip(self.symbol.axes, self.letters, strict=True) if x.sort == sort}
+
+    @property
+    def processes(self) -> dict[Term, str]:
+        """The processes that a conjunct about this slot can mention, with their names."""
+        return self.axes(PROCESS) | ROLES[self.holder]
+
+
+def choose_letters(sorts: tuple[str, ...]) -> tuple[str, ...]:
+    """Return distinct names for variables of these sorts."""
+    names = []
+    for position, sort in enumerate(sorts):
+        used = sorts[:position].count(sort)
+        names.append(LETTERS[sort][used] if used < len(LETTERS[sort]) else f"x{position}")
+    return tuple(names)
+
+
+def find_slots(
+    shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), present: Term = smt.TRUE
+) -> Iterator[Slot]:
+    """Yield the slots of a value whose type is `shape`, whose symbol is named `path`, and which is printed as `text`.
+
+    `takes` has the sorts of the indices of the enclosing containers, and `present` says that they contain the value.
+    """
+    holder = path.partition(".")[0]
+    if isinstance(shape, Scalar):
+        yield Slot(holder, Symbol(path, takes, shape.sort), present, text, choose_letters(takes))
+    elif isinstance(shape, Fields):
+        names = [f"{text}.{name}".removeprefix("state.") for name in field_names(shape.kind)]
+        names = [f"`{text} is not None`", text] if shape.kind is Maybe else names
+        names = [f"{text}[0]", text] if shape.kind is Padded else names
+        if isinstance(shape.kind, Words):  # braces would be taken for the places of variables
+            names = [f"`{text} == {word!r}`".replace("{", "<").replace("}", ">") for word in shape.kind]
+        is_sole_field = path.endswith(".entry") and sum(not _is_constant(part) for part in shape.parts) == 1
+        for i, (part_path, part) in enumerate(shape.with_paths(path)):
+            part_text = names[i] if names else text if is_sole_field else f"{text}[{i}]"
+            yield from find_slots(part, part_path, part_text, takes, present)
+    elif isinstance(shape, Vector):
+        item = f"{text}[{choose_letters((*takes, PROCESS))[-1]}]"
+        yield from find_slots(shape.item, path, item, (*takes, PROCESS), present)
+    elif isinstance(shape, Entries) and shape.item is not None:
+        sorts = (*takes, *(key.sort for key in shape.keys().values()))
+        key = ", ".join(choose_letters(sorts)[len(takes) :])
+        membership = f"{text} has ({key})" if "," in key else f"{text} has {key or 'an entry'}"
+        has_key = Symbol(path, sorts, BOOL)
+        slot = Slot(holder, has_key, present, membership, choose_letters(sorts), shape.kind is dict, collection=text)
+        yield slot
+        yield from find_slots(non_key_shape(shape), f"{path}.entry", f"{text}[{key}]", sorts, and_(present, slot.value))
+
+
+def _is_constant(shape: Shape) -> bool:
+    return isinstance(shape, Fixed) or (isinstance(shape, Fields) and all(map(_is_constant, shape.parts)))

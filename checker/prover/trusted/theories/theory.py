@@ -1,0 +1,181 @@
+"""The interface of a theory, with the conjuncts of an invariant and the verification conditions."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.problem import Problem
+from ..smt import terms as smt
+from ..smt.terms import Term
+from ..symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ..symexec.protocol import SIGNAL
+from .base import axioms
+
+
+@dataclass(frozen=True)
+class Conjunct:
+    """A conjunct of an invariant, with its description. `holder` says if it is about every state or every copy."""
+
+    holder: str
+    formula: Term
+    text: str
+    template: Term | None = None
+    """For a generated candidate, its statement without the restriction to some indices, such as k = d."""
+    doubtful: bool = False
+    """Whether it is a mere bound, for some indices only. These often hold in the samples by chance and seldom help."""
+
+
+SYSTEM = "system"
+"""The `holder` of a conjunct about the global state: all processes and all packets together."""
+SUBJECT_VARIABLES: dict[str, set[Term]] = {
+    STATE: {ME},
+    CONTROL: {SENDER, NUMBER, TO},
+    SIGNAL: {SENDER, TO},
+    SYSTEM: set(),
+}
+"""For each holder, the free variables that identify it in a conjunct."""
+TIMELESS_SYMBOLS = frozenset({
+    smt.RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data, smt.MEMBER, DEST,
+    axioms.CLOCK, axioms.LATEST, axioms.COUNT_TO, axioms.LATEST_IN, axioms.COUNT_IN,
+})  # fmt: skip
+"""The functions that describe the run as a whole, and so have the same values before and after each step."""
+LIVENESS = ("Delivery", "Agreement")
+WAITS_LONG_ENOUGH = "a copy waits as long as causal order demands"
+WAITS_NO_LONGER = "a copy waits no longer than causal order demands"
+
+
+@dataclass(frozen=True)
+class Condition:
+    """A verification condition: at this `step`, the invariant and `assumed` imply `goal`; `text` describes it."""
+
+    step: str  # such as start, send or receive
+    place: tuple[str, int]  # the file and line of the model's method
+    assumed: tuple[Term, ...]
+    goal: Term
+    text: str
+    has_copy: bool = False
+    """Whether it is about a copy that ME has not delivered, as every condition of `receive` is."""
+    in_passing: bool = False
+    """Whether ME may only be relaying the copy of `receive`, so that the axioms of a receipt do not apply."""
+    keeps: Conjunct | None = None
+    """The conjunct that the step must preserve; None for a goal."""
+
+    @property
+    def holders(self) -> tuple[str, ...]:
+        """Which conjuncts may serve as hypotheses: those about a state, the whole system, or a copy (CONTROL)."""
+        if self.step == "start":
+            return ()
+        return (STATE, SYSTEM, CONTROL) if self.has_copy or self.step == "receive" else (STATE, SYSTEM)
+
+    def select_usable(self, conjuncts: Iterable[Conjunct]) -> tuple[Conjunct, ...]:
+        """Return those of the conjuncts that may serve as hypotheses of this condition."""
+        return tuple(conjunct for conjunct in conjuncts if conjunct.holder in self.holders)
+
+    @property
+    def where(self) -> str:
+        """The step with its file and line."""
+        return "{} ({}, line {})".format(self.step, *self.place)
+
+
+class Theory(ABC):
+    """Generates the verification conditions of one model under a load (unicast, multicast or broadcast).
+
+    `goals` has those of each property; all other properties rely on CausalOrder. Each list in `vacuity_checks` must
+    contain an unprovable condition, or else the hypotheses are contradictory.
+    """
+
+    goals: dict[str, list[Condition]]
+    """The conditions of each built-in property without crashes."""
+    vacuity_checks: list[list[Condition]]
+    """Statements such as "no send happens". If Z3 proves all of one list, the hypotheses contradict each other."""
+    assumes_causal_order = True
+    """Whether the axioms assume that all earlier deliveries were in causal order. That must then be proved first."""
+
+    def __init__(self, bounds: Bounds) -> None:
+        self.load, self.channel = bounds.dests, bounds.channel
+        self._axioms, self._induction_steps = cache(axioms.step_axioms), dict[Conjunct, list[Condition]]()
+
+    def covers(self, problem: Problem) -> bool:
+        """Return whether the axioms are true of the runs of this problem, and can express its properties."""
+        return (self.load, self.channel) == (problem.bounds.dests, problem.bounds.channel)
+
+    def is_well_formed(self, conjunct: Conjunct) -> bool:
+        """Return whether the conjunct reads only its own subject, as its induction steps assume.
+
+        For example, a conjunct about a copy is proved once, when the copy leaves. So it must not read a state.
+        """
+        holder, formula = conjunct.holder, conjunct.formula
+        if not formula.free.keys() <= SUBJECT_VARIABLES[holder]:
+            return False
+        return all(symbol in TIMELESS_SYMBOLS or self._may_read(holder, symbol) for symbol in formula.symbols)
+
+    def _may_read(self, holder: str, symbol: smt.Symbol) -> bool:
+        """Return whether a conjunct about this holder may read the function: a stored variable, or its causal past."""
+        return symbol.role == holder or symbol in axioms.past_symbols(holder)
+
+    def goals_of(self, name: str, bounds: Bounds) -> list[Condition] | None:
+        """Return the conditions of a built-in property under the crashes of `bounds`; None if this theory has none.
+
+        A crash cannot violate a safety property: at any moment, the run also fits a process that is merely slow, and
+        whose last packets are still on their way. Without crashes, Delivery implies Agreement.
+        """
+        if name in LIVENESS and bounds.crashes:
+            return self.liveness_conditions(name, bounds)
+        if name == "FifoOrder":
+            return self.fifo_order_conditions()
+        return self.goals.get("Delivery" if name == "Agreement" else name)
+
+    def liveness_conditions(self, name: str, bounds: Bounds) -> list[Condition] | None:
+        """Return the conditions of Delivery or Agreement (`name`) when processes crash; None if there are none."""
+        return None
+
+    def fifo_order_conditions(self) -> list[Condition] | None:
+        """Return the conditions of FifoOrder. By default there are none: CausalOrder, proved first, implies it."""
+        return []
+
+    def preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
+        """Return the conditions that make a conjunct hold initially and after every step."""
+        if conjunct not in self._induction_steps:
+            parts = (replace(conjunct, formula=part) for part in _split_formula(conjunct.formula))
+            conditions = (one for part in parts for one in self._preservation_conditions(part))
+            self._induction_steps[conjunct] = [replace(one, keeps=conjunct) for one in conditions]
+        return self._induction_steps[conjunct]
+
+    @abstractmethod
+    def _preservation_conditions(self, conjunct: Conjunct) -> Iterable[Condition]: ...
+
+    @abstractmethod
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
+        """Return the formulas for Z3: the hypotheses of the step, the goal, and the conjuncts."""
+
+    def relevant_axioms(self, condition: Condition, symbols: frozenset[smt.Symbol]) -> list[Term]:
+        """Return those axioms of the step that mention only the functions that occur."""
+        step = "receive" if condition.has_copy else "relay" if condition.in_passing else condition.step
+        symbols |= {DEST, smt.PROCESS_COUNT.data, *(axioms.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
+        symbols |= {axioms.LATEST_IN} if axioms.COUNT_IN in symbols else set()
+        return [x for x in (*self._axioms(step, self.load), *axioms.group_axioms(step)) if x.symbols <= symbols]
+
+    def specialise(self, term: Term) -> Term:
+        """Simplify the term if every message is a broadcast."""
+        return smt.expand(term, axioms.BROADCAST_DEFINITIONS) if self.load == "broadcast" else term
+
+
+def has_only_built_in_goals(properties: Iterable[object]) -> bool:
+    """Return whether no property reads a state or a causal past, as Minimality and a user's properties do."""
+    return all(isinstance(item, str) and item != "Minimality" for item in properties)
+
+
+def _split_formula(formula: Term) -> tuple[Term, ...]:
+    """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
+    # "For all x, P implies a = b" is stored as "not exists x: P and not a = b".
+    if formula.op == "not" and formula.args[0].op == "exists":
+        variables, counterexample = smt.open_binder(formula.args[0])
+        *premises, last = smt.conjuncts(counterexample)
+        if last.op == "not" and last.args[0].op == "=" and last.args[0].args[0].sort == smt.BOOL:
+            a, b = last.args[0].args
+            return tuple(smt.forall(variables, smt.implies(smt.and_(*premises, x), y)) for x, y in ((a, b), (b, a)))
+    return smt.conjuncts(formula)
