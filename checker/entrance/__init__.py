@@ -37,12 +37,14 @@ if TYPE_CHECKING:
     from precede.checker.support.stop_reason import StopReason
     from precede.checker.tlc.specs.spec_result import SpecResult
     from precede.checker.tlc.traces.tla_trace import TlaTrace, read_tla_trace
+    from precede.models.errors import PrecedeError
 
 __all__ = [
     "AuditResult",
     "Bounds",
     "Checked",
     "CrossCheck",
+    "PrecedeError",
     "QueryResult",
     "SimulationResult",
     "SpecResult",
@@ -66,6 +68,7 @@ _MODULES = {
     "Bounds": "core.bounds",
     "Checked": "api.results",
     "CrossCheck": "analyses.cross_check",
+    "PrecedeError": "support.errors",
     "QueryResult": "spark.explore.queries",
     "SimulationResult": "simulation.local_runs",
     "SpecResult": "tlc.spec_result",

@@ -2,17 +2,25 @@
 
 from __future__ import annotations
 
+from precede.models.errors import PrecedeError
 
-class NodeError(Exception):
-    """Base of all errors of the runtime."""
+
+class NodeError(PrecedeError):
+    """Base of all errors of the runtime. The exit codes are those of the commands for the same kind of error."""
+
+    exit_code = 153
 
 
 class SetupError(NodeError, ValueError):
     """An argument is wrong, or the runtime cannot provide what the algorithm assumes. Nothing has changed."""
 
+    exit_code = 2
+
 
 class AlgorithmError(NodeError):
     """The model raised an exception, or returned something that a model may not. The call has changed nothing."""
+
+    exit_code = 75
 
 
 class FrameError(NodeError):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from precede.models.errors import PrecedeError as PrecedeError
 
 HOLDS = 0
 USAGE = 2
@@ -14,19 +14,6 @@ UNFAIR_CYCLE = 13
 """A run repeats a loop for ever without delivering a message."""
 DISAGREE = 1
 """Two results that were compared differ."""
-
-
-class PrecedeError(Exception):
-    """Base of all typed errors: `str(error)` is one line that says what is wrong and what to do."""
-
-    exit_code = 1
-    report: Any = None
-    """If a model, program or property has failed in a run that a search found: that run, with `lines` and `trace`."""
-
-    @property
-    def trace(self) -> Any:
-        """The `Trace` of the run to the failure; None if there is none."""
-        return None if self.report is None else self.report.trace
 
 
 class Stop(BaseException):
