@@ -61,6 +61,20 @@ CLASSES = {
 }
 """name -> module and class, in the order in which they are listed."""
 
+VARIANTS = {
+    "ks": (
+        *("ks-hardware", "ks-lookahead", "ks-complement", "ks-sender-once", "ks-sparse", "ks-dynamic"),
+        *("ks-differences", "ks-clock", "ks-sequence", "ks-broadcast", "serialised-broadcast", "serialised-multicast"),
+        *("synchronous", "chains-two", "centralised", "hierarchical"),
+    ),
+    "gk": ("gk-ks",),
+    "sa": ("sa-mixed", "sa-phases"),
+    "bss": ("bss-groups", "bss-changed", "differential-clocks"),
+    "birman-joseph": ("birman-joseph-stable",),
+    "psync": ("psync-requests",),
+}
+"""algorithm -> the models that `precede list` shows under it, as its variants."""
+
 
 class Catalog(Mapping[str, type[Model]]):
     """The classes by name. A module is imported when it is first asked for: a check needs one of them."""

@@ -94,7 +94,7 @@ class _LazyCommands(GroupedCommands):
 @click.group(
     cls=_LazyCommands,
     epilog=EXIT_CODES,
-    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+    context_settings={"max_content_width": 100},
 )
 @click.version_option(VERSION, prog_name="precede")
 def cli() -> None:

@@ -1,49 +1,52 @@
-"""Help pages: the groups of commands, the groups of options, and the examples at the top."""
+"""Help pages: `--help` with everything and `-h` for one screen, their groups of commands and options, and examples."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from functools import partial
 
 import click
 
 from precede.checker.support.options import Section
 from .declared_options import SectionOption
+from .help_summaries import select_common_options, summarize_description, summarize_option
 
 ARGUMENTS = "precede.arguments"
 """The key of the whole command line in `Context.meta`."""
 
+MAINTENANCE = "For maintainers"
 COMMAND_GROUPS = {
-    "Check and look": {
+    "Check": {
         "demo": "See what precede does, on correct algorithms and a broken one.",
         "list": "List the built-in algorithms, or describe one.",
-        "check": "Try every run up to a bound, and show the shortest that goes wrong.",
-        "node": "Print starter code for checking a real program or a CRDT library.",
+        "check": "Try every run up to a bound, and show the shortest that fails.",
+        "node": "Print starter code for checking a program or a CRDT library.",
         "trace": "Show, draw, replay, shrink or export a recorded run.",
         "step": "Choose the steps of a run yourself, in the browser.",
         "teach": "Write a ten-minute course on causal order, for the browser.",
-        "schema": "Print the JSON Schema of a result or a trace.",
+        "compare": "Show where two algorithms differ on the same schedules.",
+        "ablate": "Remove each step of an algorithm in turn, and see what breaks.",
+        "assumptions": "Find out which channels and faults an algorithm tolerates.",
+        "tlc": "Run TLC on any TLA+ specification, or on a model.",
+        "explore": "Like check, but store all states as tables, also with Spark.",
+        "query": "Run SQL queries on the tables of explore.",
     },
     "Prove": {
         "prove": "Prove an algorithm or a theorem for any number of processes.",
-        "minimal": "Find out whether an algorithm carries more control information than it must.",
-        "tlc": "Run TLC on any TLA+ specification, or get its second opinion on a model.",
+        "minimal": "Find out whether an algorithm carries more than it must.",
+        "claims": "Show which statements of the four papers are true, and why.",
     },
-    "Compare and measure": {
-        "ablate": "Remove each step of an algorithm in turn, and see what breaks.",
-        "assumptions": "Find out which channels and faults an algorithm tolerates.",
-        "compare": "Run two algorithms on the same schedules, and show where they differ.",
-        "bench": "Time precede on typical jobs, and beside TLC and SPIN.",
-    },
-    "Run and audit": {
+    "Run": {
         "run": "Run an algorithm in real processes, and audit their logs.",
-        "audit": "Find violations of causal order in the logs of a real system.",
         "study": "Simulate what algorithms cost with many processes.",
-        "explore": "Like check, but store all states as tables, for SQL or to go on with Spark.",
-        "query": "Run SQL queries on the tables of explore.",
-        "warm-cache": "Compile all kernels now, for a CI image or Spark workers.",
     },
-    "The papers": {
-        "claims": "Show which statements of the four papers are true, with the evidence.",
+    "Audit": {
+        "audit": "Find violations of causal order in the logs of a real system.",
+    },
+    MAINTENANCE: {
+        "bench": "Time precede on typical jobs, and beside TLC and SPIN.",
+        "warm-cache": "Compile all kernels now, for a CI image or Spark workers.",
+        "schema": "Print the JSON Schema of a result or a trace.",
     },
 }
 
@@ -52,18 +55,50 @@ MAX_UNGROUPED = 15
 
 
 def improve_help(command: click.Command, name: str) -> None:
-    """Begin the help of the command `precede NAME`, and of those below it, with its examples, and group its options."""
+    """Give the command `precede NAME`, and those below it, examples, groups of options, and the short page of `-h`."""
+    short_help = click.Option(
+        ["-h"],
+        is_flag=True,
+        is_eager=True,
+        expose_value=False,
+        callback=partial(_show_summary, name),
+        help="Show a summary that fits one screen, and exit.",
+    )
+    command.get_params = partial(_list_parameters, command, short_help)  # type: ignore[method-assign]
     command.format_help_text = partial(_write_examples_and_text, command, name)  # type: ignore[method-assign]
     if len(command.params) > MAX_UNGROUPED:
-        command.format_options = partial(_write_grouped_options, command)  # type: ignore[method-assign]
+        command.format_options = partial(_write_all_options, command)  # type: ignore[method-assign]
     if name and isinstance(command, click.Group):
         for word, subcommand in command.commands.items():
             improve_help(subcommand, f"{name} {word}")
 
 
-def _write_examples_and_text(
-    command: click.Command, name: str, ctx: click.Context, formatter: click.HelpFormatter
-) -> None:
+def _list_parameters(command: click.Command, short_help: click.Option, ctx: click.Context) -> list[click.Parameter]:
+    return [*type(command).get_params(command, ctx), short_help]
+
+
+def _show_summary(name: str, ctx: click.Context, parameter: click.Parameter, is_given: bool) -> None:
+    if not is_given or ctx.resilient_parsing:
+        return
+    command, formatter = ctx.command, ctx.make_formatter()
+    command.format_usage(ctx, formatter)
+    _write_examples(name, formatter)
+    formatter.write_paragraph()
+    with formatter.indentation():
+        formatter.write_text(summarize_description(command))
+    if isinstance(command, GroupedCommands):
+        _write_commands([title for title in COMMAND_GROUPS if title != MAINTENANCE], formatter)
+    elif isinstance(command, click.Group):
+        command.format_commands(ctx, formatter)
+    else:
+        _write_options(select_common_options(command, name), ctx, formatter, summarize_option)
+    everything = "commands" if isinstance(command, click.Group) else "options"
+    words = " ".join(["precede", *name.split(), "--help"])
+    click.echo(f"{formatter.getvalue()}\n`{words}` has the full description and all {everything}.")
+    ctx.exit()
+
+
+def _write_examples(name: str, formatter: click.HelpFormatter) -> None:
     from .help_examples import EXAMPLES
 
     if examples := EXAMPLES.get(name):
@@ -72,20 +107,44 @@ def _write_examples_and_text(
         if max(map(len, lines)) > formatter.width + 2:
             lines = [f"  # {comment}\n  precede {line}" for line, comment in examples.items()]
         formatter.write("\n".join(["", "Examples:", *lines, ""]))
+
+
+def _write_examples_and_text(
+    command: click.Command, name: str, ctx: click.Context, formatter: click.HelpFormatter
+) -> None:
+    _write_examples(name, formatter)
     type(command).format_help_text(command, ctx, formatter)
 
 
-def _write_grouped_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-    """Write a section for each heading. The options without one are the command's own, and come first."""
+def _write_all_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+    _write_options([each for each in command.get_params(ctx) if isinstance(each, click.Option)], ctx, formatter)
+
+
+def _write_options(
+    options: Iterable[click.Option],
+    ctx: click.Context,
+    formatter: click.HelpFormatter,
+    shorten: Callable[[str], str] = str,
+) -> None:
+    """Write a section for each heading. The options without one, and all of a small command, are its own."""
+    is_grouped = len(ctx.command.params) > MAX_UNGROUPED
     sections: dict[Section, list[tuple[str, str]]] = {section: [] for section in Section}
-    for parameter in command.get_params(ctx):
-        if isinstance(parameter, click.Option) and (record := parameter.get_help_record(ctx)):
-            fallback = Section.OUTPUT if "--help" in parameter.opts else Section.OWN
-            sections[parameter.section if isinstance(parameter, SectionOption) else fallback].append(record)
+    for option in options:
+        if record := option.get_help_record(ctx):
+            fallback = Section.OUTPUT if option.opts in (["-h"], ["--help"]) else Section.OWN
+            section = option.section if is_grouped and isinstance(option, SectionOption) else fallback
+            sections[section].append((record[0], shorten(record[1])))
     for title, records in sections.items():
         if records:
             with formatter.section(title):
                 formatter.write_dl(records, col_max=24)
+
+
+def _write_commands(titles: Iterable[str], formatter: click.HelpFormatter) -> None:
+    width = max(len(name) for commands in COMMAND_GROUPS.values() for name in commands)
+    for title in titles:
+        with formatter.section(title):
+            formatter.write_dl([(name.ljust(width), sentence) for name, sentence in COMMAND_GROUPS[title].items()])
 
 
 class GroupedCommands(click.Group):
@@ -98,7 +157,4 @@ class GroupedCommands(click.Group):
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write one section for each group."""
-        width = max(len(name) for commands in COMMAND_GROUPS.values() for name in commands)
-        for title, commands in COMMAND_GROUPS.items():
-            with formatter.section(title):
-                formatter.write_dl([(name.ljust(width), sentence) for name, sentence in commands.items()])
+        _write_commands(COMMAND_GROUPS, formatter)

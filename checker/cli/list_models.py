@@ -2,39 +2,40 @@
 
 from __future__ import annotations
 
+import textwrap
 from typing import Any
 
 import click
 
 from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, SMALLER_DEFAULT_SENDS, TOTAL_ORDER_SENDS
 from precede.checker.support.formats import LIST
+from precede.models.catalog import CATALOG, VARIANTS
 from . import completion
 from .options import STDOUT, json_option, probe_targets, write_json
+
+VARIANT_OF = {variant: name for name, variants in VARIANTS.items() for variant in variants}
 
 
 @click.command("list")
 @click.argument("names", nargs=-1, metavar="[MODEL]...", shell_complete=completion.models)
 @json_option
 def list_models(names: tuple[str, ...], json_target: str | None) -> None:
-    """List the built-in models, or describe the named ones: paper, assumptions, claims and readings."""
+    """List the built-in algorithms with their variants, or describe the named ones: paper, assumptions, readings."""
     probe_targets(json_target)
     from precede.checker.core.loading import load_model
     from precede.checker.core.properties import BUILT_IN_PROPERTIES
-    from precede.models.catalog import CATALOG
 
     models = {name: load_model(name).model for name in names or CATALOG}
     described = [_describe_model(name, model) for name, model in models.items()]
     write_json(json_target, LIST.document(models=described, properties=list(BUILT_IN_PROPERTIES)))
     if json_target != STDOUT:
-        from precede.checker.render.report import format_table, make_console
+        from precede.checker.render.report import make_console
 
         out = make_console()
         if names:
             lines = [line for entry in described for line in _format_entry(entry)]
         else:
-            lines = format_table(
-                [(entry["name"], entry["load"], _format_title(entry)) for entry in described], indent=0
-            )
+            lines = _format_overview(described, out.width)
         for line in lines:
             out.print(line)
 
@@ -49,6 +50,7 @@ def _describe_model(name: str, model: Any) -> dict[str, Any]:
     return {
         "name": name,
         "title": model.title,
+        "variant_of": VARIANT_OF.get(name),
         "source": model.source,
         "status": model.status,
         "assumes": model.assumes,
@@ -75,6 +77,21 @@ def _describe_model(name: str, model: Any) -> dict[str, Any]:
 def _default_to_json(value: Any) -> Any:
     """Return the default of a parameter, with its sets as sorted lists."""
     return [sorted(part) for part in value] if isinstance(value, tuple) else value
+
+
+def _format_overview(entries: list[dict[str, Any]], width: int) -> list[Any]:
+    """Return a line for each algorithm, and under it the names of its variants, wrapped to `width` columns."""
+    from precede.checker.render.report import format_table
+
+    algorithms = [entry for entry in entries if entry["variant_of"] is None]
+    rows = format_table([(entry["name"], entry["load"], _format_title(entry)) for entry in algorithms], indent=0)
+    wrapper = textwrap.TextWrapper(
+        min(width, 100), initial_indent="  variants: ", subsequent_indent=" " * 12, break_on_hyphens=False
+    )
+    lines: list[Any] = []
+    for entry, row in zip(algorithms, rows, strict=True):
+        lines += [row, *wrapper.wrap(", ".join(VARIANTS.get(entry["name"], ())))]
+    return [*lines, "", "`precede list NAME` describes an algorithm or a variant."]
 
 
 def _format_title(entry: dict[str, Any]) -> str:
@@ -104,4 +121,9 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
         variants = [(f"{id}{letter}", f"{text} (default)" if letter == reading["default"] else text)
                     for letter, text in reading["variants"].items()]  # fmt: skip
         lines += format_table(variants, indent=4)
+    if entry["variant_of"] is not None:
+        lines += format_table([("variant of", entry["variant_of"])])
+    if entry["name"] in VARIANTS:
+        lines.append(Text("  variants"))
+        lines += format_table([(name, CATALOG[name].title) for name in VARIANTS[entry["name"]]], indent=4)
     return [*lines, Text()]

@@ -86,8 +86,9 @@ def node(example: str, output: Path | None) -> None:
     \b
     yjs, automerge, automerge-sync, loro   a replica of that library, for Node
     pycrdt                                 the same, for Python
-    python-replica, javascript-replica     a replica class to adapt to any library
-    python, javascript, go, java, resending, maelstrom, runtime   see below
+    python-replica, javascript-replica     a replica class for any library
+    python, javascript, go, java           causal broadcast in that language
+    resending, maelstrom, runtime          programs for special cases
 
     A replica lists its operations and reports a view; precede checks that the views converge. Install its library in
     the current folder.

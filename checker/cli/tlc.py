@@ -150,3 +150,4 @@ def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None,
 
 
 improve_help(tlc_all, "tlc --all")
+improve_help(tlc_which, "tlc --which")

@@ -248,11 +248,11 @@ def export(file: Path, format: str | None, output: str, model: str | None, **hin
 
     \b
     itf      .json  Informal Trace Format; `precede trace import` reads it back
-    shiviz   .log   a log with vector clocks, for ShiViz with its default expression
+    shiviz   .log   a log with vector clocks, for ShiViz's default expression
     mermaid  .mmd   a sequence diagram
     dot      .dot   a graph, for Graphviz
-    svg      .svg   the diagram of `precede trace draw`; also pdf, png and tikz (.tex)
-    python   .py    a program that replays the run; for replicas, a test without precede
+    svg      .svg   as `precede trace draw`; also pdf, png and tikz (.tex)
+    python   .py    a program that replays the run; for replicas, a plain test
     javascript .js  that test for a replica in JavaScript; also .cjs and .mjs
     tla      .tla   a module that TLC follows, and beside it its configuration
     """

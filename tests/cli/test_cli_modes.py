@@ -12,6 +12,7 @@ from click.shell_completion import ShellComplete
 
 from precede.checker.cli import cli, run
 from precede.checker.cli.help_pages import COMMAND_GROUPS
+from precede.checker.cli.help_summaries import COMMON_OPTIONS
 from precede.models.catalog import CLASSES
 
 VOLATILE_FIELDS = re.compile(r'"\w*(seconds|memory|factor)\w*": [\d.e-]+|"explanation": .*')
@@ -102,8 +103,35 @@ def test_the_help_lists_every_visible_command_in_one_group(capsys):
     assert re.findall(r"^  ([a-z][a-z-]+)  +[A-Z]", run_and_capture("--help", capsys)[1], re.MULTILINE) == grouped
 
 
-def test_the_list_has_one_line_for_each_model(capsys):
-    assert [line.split()[0] for line in run_and_capture("list", capsys)[1].splitlines()] == list(CLASSES)
+def test_the_list_has_each_algorithm_once_with_its_variants_under_it(capsys):
+    table = run_and_capture("list", capsys)[1].partition("\n\n")[0]
+    shown = {}
+    for name, below in re.findall(r"^(\S+) .*((?:\n .*)*)", table, re.MULTILINE):
+        shown |= {name: None} | dict.fromkeys(re.findall(r"[\w-]+", below.partition("variants:")[2]), name)
+    models = json.loads(run_and_capture("list --json -", capsys)[1])["models"]
+    assert [model["name"] for model in models] == list(CLASSES)
+    assert shown == {model["name"]: model["variant_of"] for model in models}
+    assert (shown["ks-sparse"], shown["bss-groups"], shown["bss"]) == ("ks", "bss", None)
+    assert [name for name in CLASSES if name.rpartition("-")[0] in CLASSES and not shown[name]] == []
+
+
+def list_command_names(command=cli, name=""):
+    yield name
+    for word, below in getattr(command, "commands", {}).items():
+        yield from list_command_names(below, f"{name} {word}".strip())
+
+
+@pytest.mark.parametrize("columns", [80, 100])
+def test_every_short_help_fits_one_screen_and_points_to_the_long_one(columns, capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", str(columns))
+    for name in (*list_command_names(), "tlc --all", "tlc --which"):
+        code, text = run_and_capture(f"{name} -h", capsys)[:2]
+        lines = text.splitlines()
+        assert code == 0 and len(lines) <= 40 and max(map(len, lines)) <= columns, text
+        assert lines[-1].startswith(f"`{' '.join(['precede', *name.split()])} --help`")
+        if name in COMMON_OPTIONS:
+            shown = re.findall(r"^  (?:-\w, )?(--[a-z-]+)", text, re.MULTILINE)
+            assert sorted(shown) == sorted(COMMON_OPTIONS[name].split()), name
 
 
 def test_tables_need_verbose_but_steps_that_never_ran_are_always_named(capsys):

@@ -149,6 +149,7 @@ LIST = Format(
         "models": (list, "the models"),
         "models[].name": (str, "its name on the command line"),
         "models[].title": (str, "its title"),
+        "models[].variant_of": (Added[str | None], "the built-in algorithm of which it is a variant, or null"),
         "models[].source": (str, "the paper"),
         "models[].status": (
             str,
