@@ -44,11 +44,13 @@ class Induction(Generic[State]):
 
     def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
         """Return all verification conditions, for the algorithm with the enabled `steps`."""
-        given, invariant = tuple(formula for _, formula in self.given), self.invariant(self.state)
-        initially = (*given, self.initial(self.state))
-        conditions = [Condition(f"{self.name}: initially, {name}", initially, formula) for name, formula in invariant]
+        initially, before = (*(formula for _, formula in self.given), self.initial(self.state)), self.hypotheses
+        conditions = [
+            Condition(f"{self.name}: initially, {name}", initially, formula)
+            for name, formula in self.invariant(self.state)
+        ]
         for action in self.actions(self.state, steps):
-            hypotheses = (*given, *(formula for _, formula in invariant), action.guard)
+            hypotheses = (*before, action.guard)
             for name, formula in self.lemmas(self.state, action):
                 conditions.append(Condition(f"{self.name}: before {action.name}, {name}", hypotheses, formula))
                 hypotheses = (*hypotheses, formula)
