@@ -68,6 +68,7 @@ def test_the_sdist_has_every_tracked_file(built, tracked):
 
 def test_the_wheel_has_the_files_of_the_four_folders_and_no_others(built, tracked):
     source_files = {name for name in tracked if name.startswith(("models/", "checker/", "proofs/", "tla/"))}
+    source_files -= {name for name in tracked if name.endswith(".svg")}  # only the manual shows these pictures
     with zipfile.ZipFile(built["wheel"]) as wheel:
         wheel_files = {name.removeprefix("precede/") for name in wheel.namelist() if name.startswith("precede/")}
     assert wheel_files == source_files | {"__init__.py", "__main__.py", "pytest_plugin.py", "runtime.py", "py.typed"}
