@@ -471,6 +471,7 @@ class AblationReport(JobResult):
             except (ModelError, ConfigurationError) as error:
                 self.notes.append(f"{without}, {p.name}: no trace was written, since {error}")
                 continue
+            trace = replace(trace, removed_step=removal.step.label)
             names = (model, "without", removal.step.label, p.name)
             file = folder / ("-".join(re.sub(r"\W+", "-", name).strip("-") for name in names) + ".json")
             write_trace(replace(trace, title=f"{trace.title or trace.model}, {without}"), file)

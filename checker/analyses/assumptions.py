@@ -96,6 +96,8 @@ class Cell:
     trace_length: int | None = None
     loop: bool = False
     note: str = ""
+    warning: str = field(default="", compare=False)
+    """Where all properties hold, the warnings of `note` without their details. Older tables lack it."""
 
     def format(self) -> str:
         """Format the cell for the printed table."""
@@ -105,7 +107,8 @@ class Cell:
 
     def as_json(self) -> dict[str, Any]:
         """Return the cell as a JSON object."""
-        return vars(self) | {"bound": self.bound.as_json()}
+        fields = vars(self) | {"bound": self.bound.as_json()}
+        return {name: value for name, value in fields.items() if value or name != "warning"}
 
 
 @dataclass
@@ -173,7 +176,7 @@ def read_table(path: Path) -> Table:
 def _parse_cell(entry: Mapping[str, Any]) -> Cell:
     bound = entry["bound"]
     cell = Cell(**{**entry, "bound": Bounds(**{**bound, "groups": tuple(map(frozenset, bound["groups"]))})})
-    if cell.switch not in SWITCHES or cell.property not in (None, *PROPERTIES):
+    if cell.switch not in SWITCHES or cell.property not in (None, *PROPERTIES) or not isinstance(cell.warning, str):
         raise ValueError
     return cell
 
@@ -243,7 +246,9 @@ def result_to_cell(model: str, switch: str, result: Result) -> Cell:
             return Cell(model, switch, "not applicable", bound, note=NOTHING_SENT)
         if result.verdict == Verdict.INCOMPLETE:
             return Cell(model, switch, "incomplete", bound, note=result.stopped or "")
-        return Cell(model, switch, "holds", bound, note="; ".join(result.sending.warnings if result.sending else ()))
+        if (sending := result.sending) is None:
+            return Cell(model, switch, "holds", bound)
+        return Cell(model, switch, "holds", bound, note="; ".join(sending.warnings), warning=sending.summary)
     worst = min(violated, key=lambda p: (p.name == "Delivery", p.trace_length))
     notes = [f"also {p.name}, by {p.trace_length} steps" for p in violated if p is not worst]
     undecided = [p.name for p in result.properties if p.verdict == Verdict.INCOMPLETE]
@@ -271,7 +276,7 @@ def _warnings(table: Table) -> Iterator[Text]:
     heads = dict(zip(SWITCHES, COLUMN_TITLES, strict=True))
     for cell in table.list_cells():
         if cell.verdict == Verdict.HOLDS and cell.note:
-            columns.setdefault((cell.model, cell.note.partition(": ")[0]), []).append(heads[cell.switch])
+            columns.setdefault((cell.model, cell.warning or cell.note), []).append(heads[cell.switch])
     for (model, warning), names in columns.items():
         yield Text(f"warning: {model} ({', '.join(names)}): {warning}", style="yellow")
 

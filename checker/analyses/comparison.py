@@ -13,7 +13,7 @@ the state `Diverged`.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -28,7 +28,8 @@ from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Result, Schedule
 from precede.checker.core.semantics import Run
-from precede.checker.core.trace import record_trace
+from precede.checker.core.trace import Trace, record_trace
+from precede.checker.core.trace.data import COMPARE_SOURCE
 from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits
@@ -366,6 +367,14 @@ NOTHING_COMPARED = "no message was sent in any run that both allow, so nothing w
 NOTHING_DELIVERED = "neither of the two ever delivers a message, so equal deliveries say nothing"
 
 
+def record_comparison(
+    comparison: Comparison, models: tuple[LoadedModel, LoadedModel], bounds: Bounds, schedule: Schedule
+) -> Trace:
+    """Record a run in which the two compared models take the same steps."""
+    trace = record_trace(comparison.calls, bounds, schedule, source=COMPARE_SOURCE)
+    return replace(trace, sides=(models[0].name, models[1].name))
+
+
 class ComparisonReport(JobResult):
     """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more)."""
 
@@ -373,7 +382,7 @@ class ComparisonReport(JobResult):
 
     def __init__(self, problem: Problem, models: tuple[LoadedModel, LoadedModel], comparison: Comparison) -> None:
         self.bounds, self.models, self.comparison = problem.bounds, models, comparison
-        record = partial(record_trace, comparison.calls, self.bounds, source="precede compare")
+        record = partial(record_comparison, comparison, models, self.bounds)
         self.traces = {(measure, side): record(run.schedule or ()) for measure, side, run in comparison.differences()}
         self.notes = list(problem.notes)
         if not (comparison.copies and comparison.delivers):

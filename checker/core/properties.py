@@ -123,11 +123,11 @@ def depends_on_delivery_order(item: str | UserProperty) -> bool:
     return item == "TotalOrder" if isinstance(item, str) else "deliveries" in item.needs
 
 
-def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
-    """Raise UsageError if a property is global. `who` names the engine or option that cannot check it."""
+def require_local(properties: Sequence[str | UserProperty], who: str, error: type[UsageError] = UsageError) -> None:
+    """Raise `error` if a property is global. `who` names the engine or option that cannot check it."""
     for item in filter(is_global, properties):
         why = "needs global states" if item == "SendProgress" else "compares processes"
-        raise UsageError(
+        raise error(
             f"{who} cannot check {property_name(item)}, which {why}: plain `precede check` can; or "
             "name other properties with --property"
         )

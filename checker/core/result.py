@@ -121,20 +121,30 @@ class SendingReport(NamedTuple):
     @property
     def warnings(self) -> list[str]:
         """The lines to print under the verdict."""
-        lines = []
+        return [f"{summary}: {detail}" if detail else summary for summary, detail in self._list_warnings()]
+
+    @property
+    def summary(self) -> str:
+        """The warnings in one line, without their details; "" if there are none."""
+        return "; ".join(summary for summary, _ in self._list_warnings())
+
+    def _list_warnings(self) -> list[tuple[str, str | None]]:
+        """Return each warning as a summary and its details, if any."""
+        found: list[tuple[str, str | None]] = []
         if self.blocked:
-            lines.append(f"a sender can be blocked for ever (SendProgress): {self.explanation}")
+            found.append(("a sender can be blocked for ever (SendProgress)", self.explanation))
         elif self.blocked is None:
-            lines.append(
+            undecided = (
                 f"the algorithm delays sends, and the search for a blocked sender is incomplete ({self.stopped}); "
                 "`precede check --property SendProgress` decides it"
             )
+            found.append((undecided, None))
         sends = counted(self.allowed, "send")
         if self.reached is None:
-            lines.append(f"it is not known whether any run reaches {sends}")
+            found.append((f"it is not known whether any run reaches {sends}", None))
         elif self.reached < self.allowed:
-            lines.append(f"no run reaches {sends}: the most in any run is {self.reached}")
-        return lines
+            found.append((f"no run reaches {sends}", f"the most in any run is {self.reached}"))
+        return found
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import SymmetryRefused, UsageError
 from precede.checker.support.progress import join_with_and
 from precede.models import Model
 from precede.models.catalog import CATALOG
@@ -174,22 +174,22 @@ def require_symmetry(
 ) -> None:
     """Raise UsageError if symmetry reduction is unsound: processes are distinguished, or liveness is checked."""
     if temporal:
-        raise UsageError("--symmetry and --temporal exclude each other: TLC may miss violations of liveness then")
+        raise SymmetryRefused("--symmetry and --temporal exclude each other: TLC may miss violations of liveness then")
     if bounds.dests == "groups":
-        raise UsageError("--symmetry: groups tell processes apart")
+        raise SymmetryRefused("--symmetry: groups tell processes apart")
     for name, value in settings_to_constants(model, settings).items():
         if value and not isinstance(value, int):
-            raise UsageError(f"--symmetry: {name} tells processes apart")
+            raise SymmetryRefused(f"--symmetry: {name} tells processes apart")
     letters = {id.replace("-", "_"): str(field.default) for id, (field, _) in get_model_class(model).readings().items()}
     letters |= {id.replace("-", "_"): letter for id, letter in readings.items()}
     for module in list_extended_modules(SPEC_MODULES[model]):
         source = read_module(module)
         if CHOOSE_PROCESS.search(source):
-            raise UsageError(f"--symmetry: {module}.tla chooses one of the processes")
+            raise SymmetryRefused(f"--symmetry: {module}.tla chooses one of the processes")
         for match in NUMBERED_PROCESSES.finditer(source):
             if _condition_holds(match["when"], letters):
                 why = "" if match["when"] is None else f" where {match['when'].removesuffix('=>').strip()}"
-                raise UsageError(f"--symmetry: in {module}.tla the processes are the numbers 1 to n{why}")
+                raise SymmetryRefused(f"--symmetry: in {module}.tla the processes are the numbers 1 to n{why}")
 
 
 def _condition_holds(when: str | None, letters: Mapping[str, str]) -> bool:

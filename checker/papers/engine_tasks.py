@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
+from precede.checker.analyses.comparison import record_comparison
 from precede.checker.api.model_check import CheckOptions, Mode
 from precede.checker.api.proof import ProveOptions, run_proof
 from precede.checker.core.bounds import Bounds
@@ -307,7 +308,7 @@ class CompareTask:
             return Outcome(verdicts.if_equal if comparison.complete else Verdict.INCOMPLETE)
         shortest = min(differences, key=lambda d: len(d.schedule or ()))
         schedule = shortest.schedule or ()
-        trace = partial(record_trace, comparison.calls, self.problem.bounds, schedule, source="precede compare")
+        trace = partial(record_comparison, comparison, self.models, self.problem.bounds, schedule)
         return Outcome(
             verdicts.if_different, len(schedule), explanation=shortest.explanation, shortest=True, trace=trace
         )

@@ -32,6 +32,9 @@ _CLOCK_REMARK = REMARK_PREFIX + CLOCK.encode()
 class ProgramExited(ProtocolViolation):
     """The program exited, or closed its output, before it had replied."""
 
+    quotes_stderr = False
+    """Whether `advice` quotes what the program last wrote to standard error."""
+
 
 class ReplyTimeout(ProtocolViolation):
     """The program did not reply in time."""
@@ -201,7 +204,9 @@ class ChildProcess:
         causes = [line for line in lines if re.match(rb"(?i)(?!\s).*(error|exception|panic)", line)] or lines
         if causes:
             advice = f"its standard error says '{excerpt(causes[-1], 200)}'"
-        return ProgramExited(f"ended ({how})", advice)
+        exited = ProgramExited(f"ended ({how})", advice)
+        exited.quotes_stderr = bool(causes)
+        return exited
 
 
 def _kill(process: ManagedProcess, *pipes: int) -> None:

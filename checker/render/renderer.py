@@ -9,7 +9,7 @@ import textwrap
 
 from precede.checker.core.trace.data import Trace, TraceStep
 from precede.checker.core.trace.signals import name_packet
-from precede.checker.core.trace.text import describe_loop, heading_lines
+from precede.checker.core.trace.text import describe_loop, heading_lines, violation_heading
 from precede.checker.core.trace.values import diff_values, format_record
 from precede.checker.support.errors import UsageError
 from .labels import Label, PlacedLabels, fit_layout, place_labels
@@ -154,9 +154,7 @@ def draw_diagram(trace: Trace, heading: bool = True) -> str:
 def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
     """Return the heading's elements, wrapped to the width of the picture, and their height."""
     lines = heading_lines(trace)
-    violation_line = next(
-        (i for i, content in enumerate(lines) if trace.violation and content.startswith("violates ")), -1
-    )
+    violation_line = lines.index(violation_heading(trace.violation)) if trace.violation else -1
     elements: list[str] = []
     y = 14.0
     for i, content in enumerate(lines):

@@ -342,5 +342,5 @@ def _report_end(failure: ProgramExited | ReplyTimeout) -> Reply:
     """Return the reply that stands for a program which has ended, or hangs."""
     if isinstance(failure, ReplyTimeout):
         return parse_reply(error_line(f"the program {failure.what} (--answer-limit allows more)"))
-    said = f"; {failure.advice}" if "standard error" in failure.advice else ""
+    said = f"; {failure.advice}" if failure.quotes_stderr else ""
     return parse_reply(error_line(f"the program {failure.what}{said}"))

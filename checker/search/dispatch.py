@@ -28,13 +28,20 @@ from precede.checker.core.properties import is_global, property_name
 from precede.checker.core.result import Detail, Result
 from precede.checker.programs.model import as_program
 from precede.checker.support.clock import search_time
-from precede.checker.support.errors import CallDoesNotReturn, ImpureModel, ModelError, PropertyError, UsageError
+from precede.checker.support.errors import (
+    CallDoesNotReturn,
+    ImpureModel,
+    ModelError,
+    PropertyError,
+    SymmetryRefused,
+    UsageError,
+)
 from precede.checker.support.stop_reason import StopReason, is_interrupt
 from precede.checker.support.verdicts import Verdict
 from .explicit.explore import explore
 from .explicit.state_space import ForwardingNeeded, retry_with_forwarding
 from .explicit.steps.abstraction_levels import FULL
-from .explicit.symmetry.process_symmetry import require_symmetric_problem
+from .explicit.symmetry.process_symmetry import SYMMETRY_OPTION, require_symmetric_problem
 from .histories.applicability import explain_hand_over, explain_unsupported, needs_transmissions
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
@@ -87,9 +94,9 @@ def model_check(problem: Problem, on_progress: OnProgress = None, series: Series
         try:
             result = _choose_engine_and_search(problem, on_progress, series)
             return downgrade_unfinished_scenario(problem, result, on_progress)
-        except UsageError as error:
-            if problem.search.assume_symmetry and str(error).startswith("--symmetry"):
-                raise UsageError(f"--assume-{str(error).removeprefix('--')}") from None
+        except SymmetryRefused as error:
+            if problem.search.assume_symmetry:  # name the option that the user gave
+                raise SymmetryRefused(str(error).replace(SYMMETRY_OPTION, "--assume-symmetry", 1)) from None
             raise
 
     def search(problem: Problem) -> Result:

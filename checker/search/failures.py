@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from precede.checker.core.bounds import Bounds
@@ -124,4 +124,21 @@ def _attach_run(
     with suppress(PrecedeError):  # the error stands, although its run cannot be recorded
         name = NO_FAILURE_PROPERTY.name
         trace = record_trace(calls, bounds, schedule, property=name, witness=witness, scenario=scenario)
+        if failing is not None:
+            trace = _add_failing_step(trace, failing)
         error.report = FailingRun(trace, error.exit_code)
+
+
+def _add_failing_step(trace: Trace, event: Event) -> Trace:
+    """Record in a trace that the model fails in `event`, the step after its last one."""
+    from precede.checker.core.trace.data import FailingStep
+
+    assert trace.violation is not None
+    message = event.message if isinstance(event, ReceiveEvent) else None
+    process = None
+    if isinstance(event, ReceiveEvent | InternalEvent) or (
+        isinstance(event, FaultEvent) and event.kind in ("crash", "restart")
+    ):
+        process = event.process
+    step = FailingStep(trace.names.reworded(describe(event)), message, process)
+    return replace(trace, violation=replace(trace.violation, failing_step=step))

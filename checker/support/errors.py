@@ -31,6 +31,10 @@ class UsageError(PrecedeError):
     exit_code = USAGE
 
 
+class SymmetryRefused(UsageError):
+    """Symmetry reduction would be unsound for this problem. The message names the option --symmetry."""
+
+
 class UnknownReading(UsageError):
     """No model implements the reading (interpretation of a paper's ambiguous step) `id`, such as KS-1."""
 

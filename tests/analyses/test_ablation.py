@@ -328,6 +328,7 @@ def test_the_command_writes_json_and_a_trace_for_each_violation(
     assert labels["d1"]["needed_for"] == ["safety"] and labels["d2"]["needed_for"] is None
     trace = read_trace(labels["d1"]["properties"]["CausalOrder"]["trace"])
     assert trace.source == "precede ablate, without d1" and trace.title.endswith(", without d1")
+    assert trace.removed_step == "d1"
     assert len(trace.steps) == labels["d1"]["properties"]["CausalOrder"]["trace_length"] == 3
     assert not replay(trace).same, "the whole model waits where the one without d1 does not"
 

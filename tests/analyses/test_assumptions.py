@@ -229,7 +229,8 @@ def test_the_json_has_the_declared_fields(stored):
     assert set(document) == top - {"needs"} | {"format", "version"}  # only a replica has "needs"
     absent = {f"bound.{name}" for name in ("operations", "writers", "reloads", "jumps", "partial_sends")}
     for cell in document["cells"]:
-        assert set(cell) | {f"bound.{name}" for name in cell["bound"]} == in_cell - absent
+        assert {*cell, "warning"} | {f"bound.{name}" for name in cell["bound"]} == in_cell - absent
+        assert ("warning" in cell) == (cell["verdict"] == "holds" and cell["note"] != "")
 
 
 def test_the_printed_table_has_a_line_for_each_model_and_no_wrapped_head(stored):

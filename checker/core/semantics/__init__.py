@@ -246,4 +246,4 @@ def _choose_step(steps: tuple[Choice, ...], alternative: int, label: str, reason
 
 
 def _impossible(label: str, reason: str) -> ImpossibleStep:
-    return ImpossibleStep(f"{label} is not possible: {reason}")
+    return ImpossibleStep(f"{label} is not possible: {reason}", reason)

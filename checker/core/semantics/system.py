@@ -79,7 +79,14 @@ Effects = list[tuple[int, Effect]]
 
 
 class ImpossibleStep(ConfigurationError):
-    """A schedule contains an event that is not enabled in the current state."""
+    """A schedule contains an event that is not enabled in the current state.
+
+    `reason` says why, without naming the event; by default it is the whole message.
+    """
+
+    def __init__(self, text: str = "", reason: str | None = None) -> None:
+        super().__init__(text)
+        self.reason = text if reason is None else reason
 
 
 class System:

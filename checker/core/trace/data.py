@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
@@ -15,12 +14,14 @@ from ..causal_past import MessageId
 from ..external import NO_FAILURE, Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
 from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
+from . import legacy_text
 from .values import Value, stored_classes
 
 __all__ = [
     "MAX_STEPS",
     "Condition",
     "Delivery",
+    "FailingStep",
     "Reason",
     "Trace",
     "TracePacket",
@@ -40,6 +41,8 @@ REASON_KINDS = ("refused", "passed over", "untested", "admitted")
 
 LOG_SOURCE = "precede audit"
 """The `source` of a trace that is an excerpt of an audited log."""
+COMPARE_SOURCE = "precede compare"
+"""The `source` of a trace in which two models take the same steps."""
 TLA_SOURCE = "a TLA+ model checker"
 """The `source` of a trace that has just the messages of a TLA+ run, for diagrams."""
 
@@ -144,11 +147,22 @@ class TraceStep:
         return describe(self.event, self.message, self.called)
 
 
+class FailingStep(NamedTuple):
+    """A step in which the model raises an exception: its label, the message that it receives, and its process."""
+
+    label: str
+    message: MessageId | None = None
+    process: int | None = None
+
+
 @dataclass(frozen=True)
 class Violation:
     """The violated property with an explanation. The other fields are as in `Counterexample`.
 
     `step` is the number of the violating step if the run continues after it; None if it is the last step.
+
+    The last three fields hold as values what the explanation says in words. Older traces lack them, so read them
+    through `Trace.failing_step`, `Trace.replica_error` and `Trace.is_about_last_step`.
     """
 
     property: str
@@ -158,6 +172,9 @@ class Violation:
     before: MessageId | None = None
     loop: int | None = None
     step: int | None = None
+    failing_step: FailingStep | None = field(default=None, compare=False)
+    replica_error: str | None = field(default=None, compare=False)
+    about_last_step: bool | None = field(default=None, compare=False)
 
 
 class Condition(NamedTuple):
@@ -220,6 +237,22 @@ class Trace:
     """The two replicas whose views violate Convergence."""
     reasons: tuple[Reason, ...] = field(default=(), compare=False)
     """For a user's model: why messages are stuck, or were delivered wrongly."""
+    removed_step: str | None = field(default=None, compare=False)
+    """The label of the step that `precede ablate` has removed from the model. Older traces lack it."""
+    sides: tuple[str, str] | None = field(default=None, compare=False)
+    """The names of the two models of `precede compare`. Older traces lack them."""
+
+    @property
+    def is_ablated(self) -> bool:
+        """Whether this is a run of a model with a step removed."""
+        return self.removed_step is not None or legacy_text.is_ablation(self.source)
+
+    @property
+    def compared_models(self) -> tuple[str, str] | None:
+        """The names of the two models, if this is a trace of `precede compare`."""
+        if self.source != COMPARE_SOURCE:
+            return None
+        return self.sides or legacy_text.parse_compared_models(self.model)
 
     @property
     def is_of_built_in(self) -> bool:
@@ -286,26 +319,48 @@ class Trace:
         return is_last and self.violation.property == NO_FAILURE and self.violation.process is not None
 
     @property
-    def failing_next_step(self) -> str | None:
-        """The step after the last one, if the model raises an exception in it: "step 3: receive 1.2 at 2".
-
-        It has no outcome to record, so only the explanation names it.
-        """
-        if self.violation is None or self.violation.property != NO_FAILURE:
+    def failing_step(self) -> FailingStep | None:
+        """The step after the last one, if the model raises an exception in it. It has no outcome to record."""
+        violation = self.violation
+        if violation is None or violation.property != NO_FAILURE or violation.process is not None:
             return None
-        _, found, label = self.violation.explanation.partition(f" fails in step {len(self.steps) + 1}: ")
-        return f"step {len(self.steps) + 1}: {label}" if found and self.violation.process is None else None
+        if violation.failing_step is not None:
+            return violation.failing_step
+        parsed = legacy_text.parse_failing_step(violation.explanation, len(self.steps) + 1)
+        if parsed is None:
+            return None
+        label, message, process = parsed
+        return FailingStep(label, message, process if process in range(1, self.bounds.processes + 1) else None)
+
+    @property
+    def failing_next_step(self) -> str | None:
+        """The `failing_step` as text: "step 3: receive 1.2 at 2"."""
+        step = self.failing_step
+        return None if step is None else f"step {len(self.steps) + 1}: {step.label}"
 
     @property
     def failing_place(self) -> tuple[MessageId | None, int | None]:
-        """The message that the `failing_next_step` receives and its process, as far as its label names them."""
-        label = self.failing_next_step or ""
-        message, process = (
-            re.search(r": receive (\d{1,7})\.(\d{1,7})", label),
-            re.search(r"(?: at|process) (\d\d?)\b", label),
-        )
-        is_known = process is not None and 1 <= int(process[1]) <= self.bounds.processes
-        return message and (int(message[1]), int(message[2])), int(process[1]) if process and is_known else None
+        """The message that the `failing_step` receives and its process, as far as they are known."""
+        step = self.failing_step
+        return (None, None) if step is None else (step.message, step.process)
+
+    @property
+    def replica_error(self) -> str:
+        """The error with which a replica fails, such as "KeyError: 1"; "" if none fails."""
+        if self.violation is None or self.violation.property != NO_FAILURE:
+            return ""
+        if self.violation.replica_error is not None:
+            return self.violation.replica_error
+        return legacy_text.parse_replica_error(self.violation.explanation)
+
+    @property
+    def is_about_last_step(self) -> bool:
+        """Whether the violated property of replicas compares the views before and after the last step."""
+        if self.violation is None:
+            return False
+        if self.violation.about_last_step is not None:
+            return self.violation.about_last_step
+        return legacy_text.is_about_last_step(self.violation.property, self.violation.explanation)
 
     def without_waits_of_failure(self) -> Trace:
         """Return the trace to show: a failed program takes no more packets, but that is no wait of its algorithm."""

@@ -34,6 +34,8 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         **({"program": _program_to_json(trace.program)} if trace.program else {}),
         **({"names": _names_to_json(trace.names)} if trace.names else {}),
         **({"compared": list(trace.compared)} if trace.compared else {}),
+        **({"removed_step": trace.removed_step} if trace.removed_step is not None else {}),
+        **({"sides": list(trace.sides)} if trace.sides else {}),
         violation=None if trace.violation is None else _violation_to_json(trace.violation),
         **({"reasons": list(map(_reason_to_json, trace.reasons))} if trace.reasons else {}),
         initial=[{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)],
@@ -54,7 +56,11 @@ def _names_to_json(names: DisplayNames) -> dict[str, Any]:
 
 def _violation_to_json(violation: Violation) -> dict[str, Any]:
     message, before = _format_optional_id(violation.message), _format_optional_id(violation.before)
-    return vars(violation) | {"message": message, "before": before}
+    fields = vars(violation) | {"message": message, "before": before}
+    if step := violation.failing_step:
+        fields["failing_step"] = step._asdict() | {"message": _format_optional_id(step.message)}
+    optional = ("failing_step", "replica_error", "about_last_step")
+    return {name: value for name, value in fields.items() if value is not None or name not in optional}
 
 
 def _reason_to_json(reason: Reason) -> dict[str, Any]:

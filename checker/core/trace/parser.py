@@ -23,6 +23,7 @@ from .data import (
     REASON_KINDS,
     Condition,
     Delivery,
+    FailingStep,
     Reason,
     Trace,
     TracePacket,
@@ -74,6 +75,8 @@ def parse_trace(document: object) -> Trace:
         names=_parse_display_names(top.object("names"), bounds.processes) if "names" in present else NO_NAMES,
         compared=tuple(top.integers("compared", 1, bounds.processes)) if "compared" in present else (),
         reasons=_parse_reasons(top, bounds, len(steps)) if "reasons" in present else (),
+        removed_step=top.string("removed_step") if "removed_step" in present else None,
+        sides=_parse_sides(top) if "sides" in present else None,
     )
     check_consistency(trace)
     return trace
@@ -172,7 +175,23 @@ def _parse_violation(top: JsonFields, bounds: Bounds, is_version_1: bool) -> Vio
         before=fields.optional_message("before", bounds.processes),
         loop=None if is_version_1 else fields.optional_integer("loop", 0, MAX_STEPS),
         step=fields.optional_integer("step", 1, MAX_STEPS) if "step" in fields.names() else None,
+        failing_step=_parse_failing_step(fields, bounds.processes) if "failing_step" in fields.names() else None,
+        replica_error=fields.string("replica_error") if "replica_error" in fields.names() else None,
+        about_last_step=fields.boolean("about_last_step") if "about_last_step" in fields.names() else None,
     )
+
+
+def _parse_failing_step(violation: JsonFields, processes: int) -> FailingStep:
+    fields = violation.object("failing_step")
+    message, process = fields.optional_message("message", processes), fields.optional_integer("process", 1, processes)
+    return FailingStep(fields.string("label"), message, process)
+
+
+def _parse_sides(top: JsonFields) -> tuple[str, str]:
+    names = top.strings("sides", 2)
+    if len(names) != 2:
+        raise TraceFormatError("sides: must be the names of two models")
+    return names[0], names[1]
 
 
 def _parse_reasons(top: JsonFields, bounds: Bounds, steps: int) -> tuple[Reason, ...]:

@@ -77,9 +77,14 @@ def heading_lines(trace: Trace, default_readings: bool = True, violation: bool =
     if trace.scenario is not None:
         lines.append(f"scenario {printable(trace.scenario[0])}")
     if trace.violation and violation:
-        lines.append(f"violates {printable(trace.violation.property)}: {_explanation(trace.violation)}")
+        lines.append(violation_heading(trace.violation))
     lines.append(f"{pluralize(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
     return lines
+
+
+def violation_heading(violation: Violation) -> str:
+    """Format the line of a heading that says what is violated."""
+    return f"violates {printable(violation.property)}: {_explanation(violation)}"
 
 
 def display_title(trace: Trace) -> str:

@@ -30,8 +30,6 @@ from .html_builder import embed_json
 from .replay import ModelSource
 from .tla_document import build_tla_document
 
-COMPARE_SOURCE = "precede compare"
-
 
 class Difference(NamedTuple):
     """A step, counted from 1, and a sentence that describes how two runs differ there."""
@@ -68,7 +66,7 @@ def build_view(
         last = Difference(len(trace.steps), "Here precede compare found that their control information differs.")
         document = side_by_side(longer, shorter, found=None if shorter.stop or not trace.steps else last)
         return document | {"called": called or document["called"]}
-    is_ablated = trace.source.startswith("precede ablate")
+    is_ablated = trace.is_ablated
     if model is None and trace.model.partition("@")[0] in CATALOG and (is_ablated or non_default_readings(trace)):
         with suppress(PrecedeError):  # the usual algorithm may not allow these bounds
             usual = load_trace_model(trace if is_ablated else replace(trace, readings={}))
@@ -106,7 +104,7 @@ def rerun(trace: Trace, model: LoadedModel, name: str = "") -> Side:
             run.take(event)
             schedule += (event,)
     except ImpossibleStep as error:
-        stop = trace.names.reworded(str(error).rpartition(" is not possible: ")[2])
+        stop = trace.names.reworded(error.reason)
     again = replace(record_trace(calls, trace.bounds, schedule, source=trace.source), names=trace.names)
     return Side(name or display_name(again), again, model, stop)
 
@@ -194,9 +192,9 @@ def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
 
     If only one algorithm takes the last step, the trace lacks its state after that step.
     """
-    if trace.source != COMPARE_SOURCE or trace.violation is not None:
+    if trace.compared_models is None or trace.violation is not None:
         return None
-    first, _, second = trace.model.partition(" and ")
+    first, second = trace.compared_models
     try:
         a, b = _extract_side(trace, "a", f"{first} (A)"), _extract_side(trace, "b", f"{second} (B)")
     except (KeyError, TypeError, IndexError):

@@ -149,7 +149,7 @@ class Exhibit:
     def failure(self) -> str:
         """The kind of failure, as a chapter title."""
         if self.trace.violation is None:
-            return "Two algorithms differ" if self.trace.source == "precede compare" else "No violation is recorded"
+            return "Two algorithms differ" if self.trace.compared_models else "No violation is recorded"
         return FAILURES.get(self.trace.violation.property, "Another statement about the algorithm fails")
 
 

@@ -31,6 +31,14 @@ class Failure(Exception):
     """The node ended, or broke the rules of the workload."""
 
 
+class OtherWorkload(Failure):
+    """The node seems to be written for another workload than broadcast; `reason` says why."""
+
+    def __init__(self, reason):
+        super().__init__(f"{OTHER_WORKLOAD}: {reason}")
+        self.reason = reason
+
+
 class Process:
     """A running node, with the end of its standard error."""
 
@@ -192,8 +200,8 @@ class Run:
         try:
             self.call(type="topology", topology=build_topology(topology, self.nodes))
         except Failure as failure:  # it has answered `init`, so it does speak Maelstrom's protocol
-            reason = str(failure).removeprefix(f"{OTHER_WORKLOAD}: ")
-            raise Failure(f"{OTHER_WORKLOAD}: at `topology`, {reason}") from None
+            reason = failure.reason if isinstance(failure, OtherWorkload) else failure
+            raise OtherWorkload(f"at `topology`, {reason}") from None
 
     def collect(self, output):
         """Sort the node's output into packets and replies to clients."""
@@ -207,11 +215,11 @@ class Run:
             if to in self.nodes:
                 self.packets.append({"to": self.nodes.index(to) + 1, "body": body})
             elif to in ("seq-kv", "lin-kv", "lww-kv", "lin-tso"):
-                raise Failure(f"{OTHER_WORKLOAD}: it uses the service {to}; Maelstrom's services are not provided")
+                raise OtherWorkload(f"it uses the service {to}; Maelstrom's services are not provided")
             elif to != "c1":
                 raise Failure(f"the node wrote to {to}, which is no node")
             elif body.get("type") == "error" and body.get("code") == NOT_SUPPORTED:
-                raise Failure(f"{OTHER_WORKLOAD}: it answered with error 10, not supported: {body.get('text')}")
+                raise OtherWorkload(f"it answered with error 10, not supported: {body.get('text')}")
             elif body.get("type") == "error":
                 raise Failure(f"the node answered a client with error {body.get('code')}: {body.get('text')}")
             else:
@@ -240,7 +248,7 @@ class Run:
         try:
             return self.play(event)
         except Failure as failure:
-            if self.has_answered_read or ONE_WORKLOAD in str(failure):
+            if self.has_answered_read or isinstance(failure, OtherWorkload):
                 raise
             raise Failure(f"{failure} ({ONE_WORKLOAD}: is this node for another?)") from None
 
@@ -258,7 +266,7 @@ class Run:
                     is_idle = not self.node.timer
         reply = self.call(type="read")
         if "messages" not in reply and ("value" in reply or reply.get("type") != "read_ok"):
-            raise Failure(f'{OTHER_WORKLOAD}: its `read` gave {json.dumps(reply)[:100]}, without "messages"')
+            raise OtherWorkload(f'its `read` gave {json.dumps(reply)[:100]}, without "messages"')
         values, self.has_answered_read = reply.get("messages") or [], True
         if not isinstance(values, list):
             raise Failure(f"the node's `read` gave {json.dumps(values)[:100]}, which is no list")

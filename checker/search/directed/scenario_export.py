@@ -33,8 +33,6 @@ from precede.checker.support.errors import PrecedeError, UsageError
 
 MAX_STATES, MAX_SECONDS = 20_000, 10.0
 """Limits for the search that checks whether the model raises an error in another run of the scenario."""
-ABLATION_SOURCE = "precede ablate"
-"""A trace whose `source` starts with this comes from a model with a step removed."""
 
 
 class Receipt(NamedTuple):
@@ -228,7 +226,7 @@ def require_reproduced(trace: Trace, text: str, model: str | None = None) -> Non
     """
     source = f"the trace was made by {printable(trace.source)[:200]}"
     if trace.program or (model is None and _is_file_reference(trace.model)):
-        if trace.source.startswith(ABLATION_SOURCE):
+        if trace.is_ablated:
             raise UsageError(f"a scenario runs the whole model and cannot show this violation: {source}")
         return
     try:

@@ -25,7 +25,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
 from precede.checker.core.result import Counterexample, Detail, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
-from precede.checker.support.errors import CallDoesNotReturn, ModelError, PropertyError, UsageError
+from precede.checker.support.errors import CallDoesNotReturn, ModelError, PropertyError, SymmetryRefused, UsageError
 from precede.checker.support.native.kernels import compilation_notes
 from precede.checker.support.portable import peak_memory
 from precede.checker.support.progress import Progress
@@ -147,7 +147,7 @@ class HistoriesCheck:
         self._compute_closure(needs_transmissions(self.calls, self.bounds, self.scenario))
         if isinstance(self.closure, Closure) and self.closure.complete and may_miss_runs(self.closure):
             if self.by_symmetry:
-                raise UsageError("--symmetry does not apply: on FIFO channels a causal past must fix what is sent")
+                raise SymmetryRefused("--symmetry does not apply: on FIFO channels a causal past must fix what is sent")
             self._compute_closure(by_transmissions=True)
         self.is_exact = is_exact_closure(self.closure)
         if self.failure is not None:
@@ -156,7 +156,7 @@ class HistoriesCheck:
             self.unreduced_states = self.closure.count_unreduced()
             if self.unreduced_states is None:
                 reason = "the model behaves differently when its processes are renamed"
-                raise UsageError(f"--symmetry does not apply: {reason}")
+                raise SymmetryRefused(f"--symmetry does not apply: {reason}")
         self._confirm()
         all_real = all(found.witness is not None for found in self.confirmed.values())
         # Needless delays prevent a verdict on Delivery, and full pasts may show that they are in no run.
@@ -320,7 +320,7 @@ def explore_histories(
     if reason := explain_unsupported(calls, bounds, scenario):
         raise UsageError(f"--engine histories does not apply: {reason}; --engine states does")
     if by_symmetry and (reason := explain_no_symmetry(calls, bounds)):
-        raise UsageError(f"--symmetry does not apply: {reason}")
+        raise SymmetryRefused(f"--symmetry does not apply: {reason}")
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
     by_transmissions = needs_transmissions(calls, bounds, scenario)
     levels = (FULL,) if by_transmissions else applicability.select_abstraction_levels(calls, checked)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from precede.checker.core.external import excerpt
 from precede.checker.core.trace import Trace, Violation
 from precede.checker.programs.protocol import JUMP_NAMES
@@ -23,52 +25,57 @@ def confirm_finding(problem: ReplicaProblem, name: str, finding: Finding) -> Tra
                 run.apply(move)
         except ImpossibleMove:
             return None
-    explanation = _explain(problem, name, finding, [run.histories[me] for me in finding.replicas or run.histories])
-    if explanation is None:
+    violation = _explain(problem, name, finding, [run.histories[me] for me in finding.replicas or run.histories])
+    if violation is None:
         return None
+    explanation = violation.explanation
     for number, move in enumerate(finding.moves, 1):
         if move.jump:
             explanation += f"; before step {number} the clock of replica {move.replica} jumps {JUMP_NAMES[move.jump]}"
     last = run.steps[-1].process if run.steps else None
-    violation = Violation(name, explanation, last if last in finding.replicas else None)
+    violation = replace(violation, explanation=explanation, process=last if last in finding.replicas else None)
     return run.build_trace(violation, finding.replicas if name == CONVERGENCE else ())
 
 
-def _explain(problem: ReplicaProblem, name: str, finding: Finding, ends: list[History]) -> str | None:
+def _explain(problem: ReplicaProblem, name: str, finding: Finding, ends: list[History]) -> Violation | None:
     """Explain how the replicas with the histories `ends` violate a property; None if they do not."""
     last = ends[-1]
     if name == NO_FAILURE:
-        return None if last.reply.error is None else f"replica {last.me} fails: {last.reply.error}"
+        error = last.reply.error
+        return None if error is None else Violation(name, f"replica {last.me} fails: {error}", replica_error=error)
     if any(end.reply.error is not None for end in ends):
         return None
     if name == CONVERGENCE:
         premise = f"replicas {ends[0].me} and {last.me} have the same updates"
         premise = "nothing is in transit" if problem.interface.sync else premise
         difference = describe_difference([end.reply.view for end in ends], [f"at replica {end.me}" for end in ends])
-        return f"{premise}, but {difference}" if difference else None
+        return Violation(name, f"{premise}, but {difference}") if difference else None
     if name == STABLE_RELOAD:
         difference = _describe_last_step(last)
-        return f"a reload changes the view of replica {last.me}: {difference}" if difference else None
+        explanation = f"a reload changes the view of replica {last.me}: {difference}"
+        return Violation(name, explanation) if difference else None
     return _explain_invariant(problem, name, finding, ends)
 
 
-def _explain_invariant(problem: ReplicaProblem, name: str, finding: Finding, ends: list[History]) -> str | None:
+def _explain_invariant(problem: ReplicaProblem, name: str, finding: Finding, ends: list[History]) -> Violation | None:
     last, views = ends[-1], tuple(end.reply.view for end in ends)
     invariant = next(one for one in problem.invariants if one.name == name)
     shown = excerpt(", ".join(views), MAX_SHOWN_VIEW)
     if invariant.is_global:
-        return None if invariant.holds_for(views) else f"{name} is false for the views {shown}"
+        return None if invariant.holds_for(views) else Violation(name, f"{name} is false for the views {shown}")
     on_view = f"{name} is false for the view of replica {last.me}, {shown}"
     if invariant.sees_operations:
         operations = ", ".join(f"{step.name} of replica {step.replica}" for step in finding.operations) or "none"
         holds = invariant.holds_with(last.reply.view, finding.operations)
-        return None if holds else f"{on_view}, and its operations: {excerpt(operations, MAX_SHOWN_VIEW)}"
+        explanation = f"{on_view}, and its operations: {excerpt(operations, MAX_SHOWN_VIEW)}"
+        return None if holds else Violation(name, explanation)
     if invariant.holds_after(last):
         return None
     if len(invariant.roles) == 1 or last.parent is None:
-        return on_view
+        return Violation(name, on_view)
     difference = _describe_last_step(last) or f"the view stays {shown}"
-    return f"{name} is false for the last step of replica {last.me}: {difference}"
+    explanation = f"{name} is false for the last step of replica {last.me}: {difference}"
+    return Violation(name, explanation, about_last_step=True)
 
 
 def _describe_last_step(history: History) -> str:

@@ -41,9 +41,7 @@ class Counterexample(NamedTuple):
     @property
     def kind(self) -> str:
         """The property, or for NoFailure the class of the error (`classify`)."""
-        explanation = self.trace.violation.explanation if self.trace.violation else ""
-        error = explanation.partition(" fails: ")[2].partition("; before step")[0]
-        return classify(self.name, error if self.name == NO_FAILURE else None)
+        return classify(self.name, self.trace.replica_error if self.name == NO_FAILURE else None)
 
     def describe(self) -> str:
         """Say in one line what is violated, and what that takes."""

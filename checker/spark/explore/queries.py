@@ -24,9 +24,9 @@ from precede.checker.render.report import format_table
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import escape_csv_formula
 from precede.checker.support.formats.spark_exploration import QUERY
-from ..cluster_diagnostics import summarise_spark_error
+from ..cluster_diagnostics import explain_inaccessible_folder, summarise_spark_error
 from ..session import collect_as_arrow, to_spark_uri
-from ..storage import SHARED_FOLDER_HINT, StoragePath
+from ..storage import StoragePath
 from .folder import LevelRecord, read_level_records, read_problem
 from .level_checks import count_stored_states, has_lost_states
 from .read_only import require_read_only
@@ -140,9 +140,8 @@ def collect_table(frame: DataFrame) -> pa.Table:
     try:
         return collect_as_arrow(frame)
     except (PySparkException, Py4JError, OSError) as error:
-        message = summarise_spark_error(error)
-        if SHARED_FOLDER_HINT in message or not isinstance(error, PySparkException):
-            raise EnvironmentProblem(message) from None
+        if not isinstance(error, PySparkException) or explain_inaccessible_folder(str(error)):
+            raise EnvironmentProblem(summarise_spark_error(error)) from None
         raise UsageError(_spark_message(error)) from None
 
 

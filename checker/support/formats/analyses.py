@@ -213,6 +213,7 @@ ASSUMPTIONS = Format(
             "what else is violated or undecided, why there is no verdict, or, where all holds, the "
             "warnings about blocked senders; may be empty",
         ),
+        "cells[].warning": (NotRequired[str], "these warnings without their details; absent if there are none"),
     },
 )
 

@@ -57,6 +57,8 @@ TRACE = Format(
             NotRequired[list[int]],
             "the two replicas whose views violate Convergence; absent in other traces",
         ),
+        "removed_step": (NotRequired[str], "the label of the step that `precede ablate` has removed; else absent"),
+        "sides": (NotRequired[list[str]], "the names of the two models of `precede compare`; else absent"),
         "violation": (dict | None, "null, or what is wrong"),
         "violation.property": (str, "the violated property"),
         "violation.explanation": (str, "why it is violated"),
@@ -67,6 +69,21 @@ TRACE = Format(
         "violation.step": (
             Added[int | None],
             "the number of the step that violates it, where the run goes on after it; null: the last one",
+        ),
+        "violation.failing_step": (
+            NotRequired[dict],
+            "the step after the last one, if the model raises an exception in it; else absent",
+        ),
+        "violation.failing_step.label": (str, "the step in words"),
+        "violation.failing_step.message": (str | None, "the message that it receives, or null"),
+        "violation.failing_step.process": (
+            int | None,
+            "the process; null for a send, a joint step or a packet's fault",
+        ),
+        "violation.replica_error": (NotRequired[str], "the error with which a replica fails; else absent"),
+        "violation.about_last_step": (
+            NotRequired[bool],
+            "true if a property of replicas compares the views before and after the last step; else absent",
         ),
         "reasons": (
             NotRequired[list],

@@ -155,7 +155,7 @@ def plan_conclusion(trace: Trace) -> Conclusion:
     if violation.property == STABLE_RELOAD:
         return Conclusion("difference", (before, read_view(last)), f"a reload has changed the view of replica {last}")
     views = [read_view(me) for me in range(1, trace.bounds.processes + 1) if violation.process in (me, None)]
-    if violation.explanation.startswith(f"{violation.property} is false for the last step"):
+    if trace.is_about_last_step:
         views.insert(0, before)
     return Conclusion("recorded", tuple(views), f"these views violate {violation.property}")
 

@@ -142,5 +142,5 @@ def _run(test: BugTest, trace: Trace, folder: Path) -> _Run:
 
 def _find_exception(trace: Trace) -> str:
     """Return the class of the exception with which a replica fails in the trace; "" if there is none."""
-    match = trace.violation and re.match(r"replica \d+ fails: (\w+): ", trace.violation.explanation, re.ASCII)
+    match = re.match(r"(\w+): ", trace.replica_error, re.ASCII)
     return match[1] if match else ""

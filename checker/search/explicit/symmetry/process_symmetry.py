@@ -24,7 +24,7 @@ from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, require_local
 from precede.checker.core.scenario import Scenario
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import SymmetryRefused
 from precede.models import Model
 from ..searches.breadth_first import BreadthFirstSearch
 from ..searches.hash_compaction import HashCompactionSearch
@@ -73,28 +73,30 @@ def require_symmetric_problem(
     uses process numbers is refused here.
     """
     model, model_class = calls.model, type(calls.model)
-    require_local(properties, SYMMETRY_OPTION)
+    require_local(properties, SYMMETRY_OPTION, SymmetryRefused)
     if scenario is not None:
-        raise UsageError("--symmetry and --scenario exclude each other: a scenario tells processes apart")
+        raise SymmetryRefused("--symmetry and --scenario exclude each other: a scenario tells processes apart")
     if bounds.processes > MAX_PROCESSES:
-        raise UsageError(f"--symmetry: {bounds.processes} processes have too many renamings; at most {MAX_PROCESSES}")
+        raise SymmetryRefused(
+            f"--symmetry: {bounds.processes} processes have too many renamings; at most {MAX_PROCESSES}"
+        )
     if bounds.dests == "groups":
-        raise UsageError("--symmetry: groups tell processes apart")
+        raise SymmetryRefused("--symmetry: groups tell processes apart")
     if any(bounds.faults):
-        raise UsageError("--symmetry does not apply with faults: causal pasts then do not identify states")
+        raise SymmetryRefused("--symmetry does not apply with faults: causal pasts then do not identify states")
     has_own_steps = model_class.internal is not Model.internal or model_class.joint is not Model.joint
     if model.semantic or not model.direct or has_own_steps:
-        raise UsageError(
+        raise SymmetryRefused(
             f"--symmetry does not apply to {calls.loaded.name}: it supports only direct models with causal "
             "order, whose states are identified by their causal pasts"
         )
     for item in properties:
         if isinstance(item, UserProperty):
-            raise UsageError(f"--symmetry: {item.name} is a property in Python, which may tell processes apart")
+            raise SymmetryRefused(f"--symmetry: {item.name} is a property in Python, which may tell processes apart")
     for name in model.parameters():
         value = getattr(model, name)
         if not isinstance(value, int) and value:
-            raise UsageError(f"--symmetry: {name} tells processes apart")
+            raise SymmetryRefused(f"--symmetry: {name} tells processes apart")
     from precede.checker.core.tla_specs import SPEC_MODULES, require_symmetry
 
     loaded = calls.loaded
@@ -141,7 +143,7 @@ class SymmetrySearch(HashCompactionSearch):
     def run(self) -> None:
         """Search and test the model for symmetry. The search is complete only when the tests have passed."""
         if len(set(self.space.locals.flags[self.initial[: self.space.processes]].tolist())) > 1:
-            raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, whose initial states assert different facts")
+            raise SymmetryRefused(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, whose initial states assert different facts")
         self._check_first_levels()
         if self.watch.reason is None:
             super().run()
@@ -166,7 +168,7 @@ class SymmetrySearch(HashCompactionSearch):
         if find_asymmetry(
             space.kernel_tables, missing, space.choices, self.object_hashes, self.permutations, self.outcomes
         ):
-            raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, which answers a renamed call differently")
+            raise SymmetryRefused(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, which answers a renamed call differently")
         return True
 
     @property
@@ -203,7 +205,7 @@ class SymmetrySearch(HashCompactionSearch):
                 array.resize((max(int(needed[0]), len(array) + len(array) // 2), *array.shape[1:]), refcheck=False)
         symmetry_hashes.hash_objects(space.kernel_tables, self.permutations, hashed)
         if hashed.error[0]:
-            raise UsageError(f"{NOT_APPLICABLE}: {REASONS[int(hashed.error[0])]}")
+            raise SymmetryRefused(f"{NOT_APPLICABLE}: {REASONS[int(hashed.error[0])]}")
 
     def _check_first_levels(self) -> None:
         """Raise UsageError unless each of the first levels is closed under permutation."""
@@ -217,7 +219,7 @@ class SymmetrySearch(HashCompactionSearch):
             # The level is closed if the orbits that it touches have no more members than the level has states.
             if orbits[first].sum() != len(rows):
                 since = f"since a state at depth {search.depth} is reachable and one of its renamings is not"
-                raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, {since}")
+                raise SymmetryRefused(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, {since}")
             if search.states > UNREDUCED_STATES:
                 return
 
