@@ -93,7 +93,7 @@ def generate_modules(problem: Problem) -> dict[str, str]:
     """Translate a model to TLA+. Raises SpecificationError for unsupported Python, or UsageError."""
     from precede.checker.prover.solver_lock import exclusive_solver
     from precede.checker.prover.tla_codegen.modules import generate_module
-    from precede.checker.prover.trusted.symexec.values import Unsupported
+    from precede.checker.prover.trusted.symexec.errors import Unsupported
 
     loaded = problem.calls.loaded
     if problem.bounds.self_addressed == "at-send":
@@ -117,7 +117,7 @@ def generate_modules(problem: Problem) -> dict[str, str]:
 def _compare_with_python(problem: Problem) -> None:
     """Raise Unsupported if random runs of a model with buffers or signals differ from its translation to formulas."""
     from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, sample_protocol
-    from precede.checker.prover.trusted.symexec.protocol import translate_protocol
+    from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 
     loaded, load = problem.calls.loaded, problem.bounds.dests.replace("groups", "multicast")
     bounds = Bounds(3, 3, dests=load, channel=problem.bounds.channel)

@@ -23,7 +23,7 @@ from precede.checker.core.trace.fields import TraceFormatError
 from precede.checker.core.trace.file import trace_to_json
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.prover.trusted.symexec.algorithm import require_supported_model
+from precede.checker.prover.trusted.symexec.translation.model_interface import require_supported_model
 from precede.checker.simulation.simulation import Simulation
 from precede.checker.simulation.workload import Workload, generate_schedule
 from precede.checker.support.errors import ModelError, PrecedeError, UsageError

@@ -22,7 +22,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.code_analysis.layouts import Layouts
 from precede.checker.core.model_calls.set_order import REVERSED
 from precede.checker.core.model_calls.values import copy_value
-from precede.checker.prover.trusted.symexec.sources import find_definition
+from precede.checker.prover.trusted.symexec.introspection.definitions import find_definition
 from precede.checker.support.errors import ModelError
 from precede.models import Packet
 from precede.models.catalog import CATALOG

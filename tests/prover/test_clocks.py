@@ -14,7 +14,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent, required_on_copy
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
-from precede.checker.prover.trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER, TO
+from precede.checker.prover.trusted.smt.terms import DEST
+from precede.checker.prover.trusted.symexec.translation.model_interface import ME, NUMBER, SENDER, TO
 from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
 from precede.models import Message
 

@@ -13,8 +13,21 @@ import pytest
 
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.solver import check_implication
-from precede.checker.prover.trusted.smt.terms import ONE, ZERO, and_, eq, exists, forall, implies, ite, le, not_, or_
-from precede.checker.prover.trusted.symexec.algorithm import DEST, ME, NUMBER, SENDER
+from precede.checker.prover.trusted.smt.terms import (
+    DEST,
+    ONE,
+    ZERO,
+    and_,
+    eq,
+    exists,
+    forall,
+    implies,
+    ite,
+    le,
+    not_,
+    or_,
+)
+from precede.checker.prover.trusted.symexec.translation.model_interface import ME, NUMBER, SENDER
 from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
 from precede.checker.prover.trusted.theories.base.axioms import (
     CLOCK,

@@ -11,16 +11,11 @@ import pytest
 from precede import prove
 from precede.checker.prover.invariants.network.delta_templates import SENT, _would_transmit
 from precede.checker.prover.trusted.smt import terms as smt
-from precede.checker.prover.trusted.symexec.algorithm import ME, TO
-from precede.checker.prover.trusted.symexec.delta_encoding import add_decoded_values
-from precede.checker.prover.trusted.symexec.protocol import (
-    Handler,
-    Move,
-    SymbolicProtocol,
-    Transmission,
-    translate_protocol,
-)
-from precede.checker.prover.trusted.symexec.shapes import Cell
+from precede.checker.prover.trusted.symexec.encoding.cells import Cell
+from precede.checker.prover.trusted.symexec.translation.delta_encoding import add_decoded_values
+from precede.checker.prover.trusted.symexec.translation.handlers import Handler, Move, SymbolicProtocol, Transmission
+from precede.checker.prover.trusted.symexec.translation.model_interface import ME, TO
+from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 from precede.checker.prover.trusted.symexec.values import Branch
 from tests.common.fixtures.provable_groups import GroupsAll
 from tests.common.fixtures.provable_habits import ChangedOnly, Rebuilt

@@ -8,7 +8,7 @@ import pytest
 
 from precede import prove
 from precede.checker.prover.invariants.base.event_clocks import counts_events
-from precede.checker.prover.trusted.symexec.algorithm import translate_direct
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.models import Model, Step
 from precede.models.ses import SES
 from tests.common.fixtures.provable_counters import copies

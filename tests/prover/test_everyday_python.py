@@ -9,8 +9,7 @@ from random import Random
 
 import pytest
 
-from precede.checker.prover.trusted.symexec import values as sym
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
 from tests.common.fixtures.python_programs import function_source
 from tests.common.oracles.cpython_comparison import compare_function
 
@@ -82,12 +81,6 @@ ARRAYS = (
     "a, b = np.array([x % 7 for x in V]), np.array([x % 5 for x in W])\nA = np.array([[x % 3 for x in r] for r in M])\n"
 )
 DICT = "T = {d: V[d - 1] for d in D}\n"
-
-
-@pytest.fixture(autouse=True)
-def forget_look_alikes():
-    yield
-    sym.look_alikes.clear()
 
 
 def compare(body, inputs=6):

@@ -8,10 +8,10 @@ import pytest
 from precede import check, prove
 from precede.checker.cli import run
 from precede.checker.core.loading import load_model
-from precede.checker.prover.trusted.symexec.algorithm import translate_direct
-from precede.checker.prover.trusted.symexec.bookkeeping import ignoring_bookkeeping
-from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.support.errors import ModelError
 from tests.common.support.tla_runs import needs_java
 

@@ -12,7 +12,7 @@ from random import Random
 import pytest
 from hypothesis import note
 
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
 from tests.common.fixtures.python_programs import PRELUDE, buffer_models, functions
 from tests.common.oracles.cpython_comparison import compare_function, compare_model
 from tests.common.support.fuzzing import check_examples

@@ -15,8 +15,9 @@ from precede.checker.prover.invariants.ghost_counters.sampling import KNOWN, PAC
 from precede.checker.prover.invariants.network.sampling import random_events
 from precede.checker.prover.invariants.network.step_evaluation import bind_queue_heads, bind_solutions
 from precede.checker.prover.trusted.smt import terms as smt
-from precede.checker.prover.trusted.symexec.algorithm import DEST, NUMBER
-from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
+from precede.checker.prover.trusted.smt.terms import DEST
+from precede.checker.prover.trusted.symexec.translation.model_interface import NUMBER
+from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.theories.ghost_counters import axioms
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostCondition, GhostConditions
 from precede.checker.prover.trusted.theories.network import axioms as network_axioms

@@ -12,9 +12,9 @@ import pytest
 
 from precede import prove
 from precede.checker.core.loading import load_model
-from precede.checker.prover.trusted.symexec.algorithm import translate_direct
-from precede.checker.prover.trusted.symexec.bookkeeping import ignoring_bookkeeping
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.context import ignoring_bookkeeping
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from tests.common.fixtures.python_programs import function_source
 from tests.common.oracles.cpython_comparison import compare_function, load
 

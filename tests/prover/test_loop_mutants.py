@@ -11,8 +11,8 @@ import pytest
 
 from precede import check, prove
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
 from precede.checker.support.errors import ModelError
 from precede.models.catalog import CATALOG

@@ -19,10 +19,10 @@ from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.theorem import prove_model
 from precede.checker.prover.trusted.smt import terms
 from precede.checker.prover.trusted.smt.solver import check_implication
-from precede.checker.prover.trusted.symexec.algorithm import translate_direct
-from precede.checker.prover.trusted.symexec.delta_encoding import add_decoded_values
-from precede.checker.prover.trusted.symexec.protocol import translate_protocol
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
+from precede.checker.prover.trusted.symexec.translation.delta_encoding import add_decoded_values
+from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
 from precede.checker.search.directed.driver import find_violations

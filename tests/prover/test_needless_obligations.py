@@ -6,9 +6,9 @@ import pytest
 
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.long_runs.model_code import ModelCode
-from precede.checker.prover.trusted.symexec.operators import ONLY_ONE
-from precede.checker.prover.trusted.symexec.protocol import translate_protocol
+from precede.checker.prover.trusted.symexec.operations.iteration import ONLY_ONE
 from precede.checker.prover.trusted.symexec.rewrite_advice import NOT_RAISED
+from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 
 SOURCE = """
 from typing import TypedDict

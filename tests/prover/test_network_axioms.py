@@ -14,11 +14,13 @@ from precede.checker.prover.invariants.network.observer import Observer
 from precede.checker.prover.invariants.network.sampling import observe_traffic, random_events
 from precede.checker.prover.invariants.network.step_evaluation import bind_solutions
 from precede.checker.prover.trusted.smt import terms as smt
-from precede.checker.prover.trusted.symexec.algorithm import DEST, NUMBER, SENDER
-from precede.checker.prover.trusted.symexec.batches import BatchInterpreter
-from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.symexec.concrete import tabulate
-from precede.checker.prover.trusted.symexec.protocol import SymbolicProtocol, translate_protocol
+from precede.checker.prover.trusted.smt.terms import DEST
+from precede.checker.prover.trusted.symexec.encoding.concrete import tabulate
+from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.translation.batches import translate_batch_method
+from precede.checker.prover.trusted.symexec.translation.handlers import SymbolicProtocol
+from precede.checker.prover.trusted.symexec.translation.model_interface import NUMBER, SENDER
+from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 from precede.checker.prover.trusted.theories.base.axioms import CLOCK, COUNT_TO
 from precede.checker.prover.trusted.theories.network import axioms
 from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
@@ -73,8 +75,8 @@ def test_each_step_of_a_run_is_a_transition(model, options):
     problem = build_problem(model, **{"sends": 5} | options)
     translate = translate_with_loops if model is provable_loops.Window else translate_protocol
     traffic = observe_traffic(problem.calls.loaded, problem.bounds)
-    interpreter = [BatchInterpreter] if traffic.batches else []
-    protocol = translate(problem.calls.model, problem.bounds.dests, *interpreter, traffic=traffic)
+    translator = [translate_batch_method] if traffic.batches else []
+    protocol = translate(problem.calls.model, problem.bounds.dests, *translator, traffic=traffic)
     conditions = NetworkConditions(protocol, problem.bounds)
     matched_transitions = set()
     for seed in range(3):

@@ -15,8 +15,8 @@ from precede.checker.prover.invariants.network import step_evaluation
 from precede.checker.prover.invariants.network.loop_observer import IteratingObserver
 from precede.checker.prover.invariants.network.sampling import sample_protocol
 from precede.checker.prover.trusted.smt import terms
-from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.theories.network.loop_conditions import LOOP_TERMINATES, NONE_DELIVERABLE
 from precede.models import Step
 from tests.common.fixtures import provable_loops as loops

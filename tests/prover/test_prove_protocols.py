@@ -8,7 +8,7 @@ import pytest
 
 from precede import prove
 from precede.checker.prover.trusted.smt import terms
-from precede.checker.prover.trusted.symexec import item_order
+from precede.checker.prover.trusted.symexec.values import item_order
 from precede.checker.prover.trusted.theories.network import axioms
 from precede.checker.support.errors import UsageError
 from tests.common.fixtures import provable_protocols as protocols

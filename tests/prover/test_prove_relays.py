@@ -17,8 +17,8 @@ from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.long_runs import run_long
 from precede.checker.prover.trusted.assumptions import CRASH_LEMMA, CRASH_LIVENESS_LEMMA
-from precede.checker.prover.trusted.symexec.protocol import Traffic
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.translation.handlers import Traffic
 from precede.checker.support.errors import UsageError
 from precede.models.bss import BSS
 from tests.common.fixtures import provable_loops, provable_relays

@@ -12,9 +12,9 @@ from precede import prove
 from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.trusted.smt import terms
-from precede.checker.prover.trusted.symexec import recursion
-from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.loops import recursion
+from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.theories.theory import SYSTEM, Conjunct
 from precede.models import Signal, Step
 from precede.models.sa import SA

@@ -15,7 +15,7 @@ from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.weak_order.sampling import sample_weak
 from precede.checker.prover.trusted.smt import terms
-from precede.checker.prover.trusted.symexec.algorithm import translate_direct
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.theories.weak_order import axioms
 from precede.checker.support.errors import ModelError, UsageError
 from tests.common.fixtures import provable_semantic as own

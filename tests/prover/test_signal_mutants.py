@@ -10,8 +10,8 @@ import pytest
 
 from precede import check, prove
 from precede.checker.core.problem_options import build_problem
-from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
 from precede.checker.support.errors import ModelError
 from tests.prover.test_model_mutants import is_implied, mutants, source_of, with_bounded_loops, write_mutant

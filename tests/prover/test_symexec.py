@@ -16,11 +16,13 @@ from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
 from precede.checker.prover.trusted.smt.solver import check_implication, is_valid, operator_axioms
 from precede.checker.prover.trusted.smt.terms import MEMBER, group
-from precede.checker.prover.trusted.symexec import shapes
-from precede.checker.prover.trusted.symexec.concrete import ValueReader, tabulate, to_immutable
-from precede.checker.prover.trusted.symexec.interpreter import Interpreter
-from precede.checker.prover.trusted.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.encoding import shapes
+from precede.checker.prover.trusted.symexec.encoding.cells import to_cells
+from precede.checker.prover.trusted.symexec.encoding.concrete import ValueReader, tabulate, to_immutable
+from precede.checker.prover.trusted.symexec.encoding.shape_inference import infer_shape
+from precede.checker.prover.trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Scalar, Vector
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.evaluator import Evaluator
 
 NUMBER, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)
 VECTOR = Vector(tuple, NUMBER)
@@ -45,10 +47,10 @@ def execute_symbolically(tmp_path, body):
     (tmp_path / "code.py").write_text(
         "import operator\ndef code(n, i, j, V, W, M, D, S):\n" + textwrap.indent(body, " ")
     )
-    code, run = runpy.run_path(str(tmp_path / "code.py"))["code"], Interpreter()
+    code, run = runpy.run_path(str(tmp_path / "code.py"))["code"], Evaluator()
     value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
-    shape = shapes.infer_shape(value)
-    return code, shape, {c.symbol: c.value for c in shapes.to_cells(shape, value, "out", run.require)}, run.obligations
+    shape = infer_shape(value)
+    return code, shape, {c.symbol: c.value for c in to_cells(shape, value, "out", run.require)}, run.obligations
 
 
 def count_agreements(code, shape, cells, obligations, tries=40, numbers=range(-1, 4)):

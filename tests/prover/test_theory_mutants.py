@@ -21,12 +21,12 @@ from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.weak_order.strategy import WeakOrderStrategy
 from precede.checker.prover.long_runs import run_long
-from precede.checker.prover.trusted.symexec.algorithm import translate_direct
-from precede.checker.prover.trusted.symexec.batches import BatchInterpreter
-from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.symexec.delta_encoding import add_decoded_values
-from precede.checker.prover.trusted.symexec.prompt_protocol import translate_prompt
-from precede.checker.prover.trusted.symexec.protocol import translate_protocol
+from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
+from precede.checker.prover.trusted.symexec.translation.batches import translate_batch_method
+from precede.checker.prover.trusted.symexec.translation.delta_encoding import add_decoded_values
+from precede.checker.prover.trusted.symexec.translation.prompt_protocol import translate_prompt
+from precede.checker.prover.trusted.symexec.translation.protocol import translate_protocol
 from precede.checker.prover.trusted.theories.base.conditions import DirectConditions
 from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
@@ -100,8 +100,8 @@ def conditions_of(problem, strategy):
         case NetworkStrategy():
             translate = translate_with_loops if strategy.encoding.loops else translate_protocol
             traffic = strategy.encoding.traffic
-            interpreter = [BatchInterpreter] if traffic.batches else []
-            return NetworkConditions(translate(model, bounds.dests, *interpreter, traffic=traffic), bounds)
+            translator = [translate_batch_method] if traffic.batches else []
+            return NetworkConditions(translate(model, bounds.dests, *translator, traffic=traffic), bounds)
     return (EventConditions if isinstance(strategy, EventClockStrategy) else DirectConditions)(
         translate_direct(model), bounds
     )

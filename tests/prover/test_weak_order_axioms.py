@@ -21,7 +21,9 @@ from precede.checker.prover.invariants.weak_order.event_graph import EventGraph
 from precede.checker.prover.invariants.weak_order.interpretations import InterpretationBuilder
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
-from precede.checker.prover.trusted.symexec.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, translate_direct
+from precede.checker.prover.trusted.smt.terms import DEST
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
+from precede.checker.prover.trusted.symexec.translation.model_interface import DEPENDS_ON, ME, NUMBER, SENDER
 from precede.checker.prover.trusted.theories.base import axioms as clock_axioms
 from precede.checker.prover.trusted.theories.weak_order import axioms as weak
 from precede.checker.prover.trusted.theories.weak_order.conditions import WAIT_RULES

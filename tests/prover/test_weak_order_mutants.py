@@ -17,8 +17,8 @@ from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.strategies import choose_strategies
-from precede.checker.prover.trusted.symexec.algorithm import translate_direct
-from precede.checker.prover.trusted.symexec.values import Unsupported
+from precede.checker.prover.trusted.symexec.errors import Unsupported
+from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.theories.weak_order.conditions import WeakConditions
 from precede.checker.support.errors import ModelError
 from tests.prover import test_model_mutants as changes

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from ..trusted.smt import terms as smt
 from ..trusted.smt.evaluation import holds_in_all
-from ..trusted.symexec.algorithm import CONTROL, STATE
-from ..trusted.symexec.protocol import SymbolicProtocol
+from ..trusted.symexec.translation.handlers import SymbolicProtocol
+from ..trusted.symexec.translation.model_interface import CONTROL, STATE
 from ..trusted.theories.order_free import OrderFreeConditions
 from ..trusted.theories.slots import find_slots
 from ..trusted.theories.theory import Conjunct

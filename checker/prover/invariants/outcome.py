@@ -32,7 +32,7 @@ from ..trusted.assumptions import (
     FINITE_PAST_LEMMA,
     GENERAL_HYPOTHESES,
 )
-from ..trusted.symexec.values import Unsupported
+from ..trusted.symexec.errors import Unsupported
 from ..trusted.theories.theory import LIVENESS, Condition, Conjunct
 from ..trusted.verdict import decide_verdict
 from .report import format_report

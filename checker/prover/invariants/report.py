@@ -23,8 +23,7 @@ from ..long_runs.result import LongRuns
 from ..trusted.assumptions import (
     GENERAL_HYPOTHESES,
 )
-from ..trusted.symexec.algorithm import CONTROL, STATE
-from ..trusted.symexec.protocol import SIGNAL
+from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ..trusted.theories.theory import LIVENESS, SYSTEM, Conjunct
 
 if TYPE_CHECKING:

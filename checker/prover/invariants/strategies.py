@@ -27,11 +27,12 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.support.errors import UsageError
 from precede.proofs.framework.solver import defer_signals
-from ..trusted.symexec.algorithm import SymbolicAlgorithm, translate_direct
-from ..trusted.symexec.batches import BatchInterpreter
-from ..trusted.symexec.buffer_loops import translate_with_loops
-from ..trusted.symexec.protocol import SymbolicProtocol, translate_protocol
-from ..trusted.symexec.values import Unsupported
+from ..trusted.symexec.errors import Unsupported
+from ..trusted.symexec.loops.buffer_loops import translate_with_loops
+from ..trusted.symexec.translation.algorithm import SymbolicAlgorithm, translate_direct
+from ..trusted.symexec.translation.batches import translate_batch_method
+from ..trusted.symexec.translation.handlers import SymbolicProtocol
+from ..trusted.symexec.translation.protocol import translate_protocol
 from ..trusted.theories.order_free import is_order_free
 from ..trusted.theories.theory import has_only_built_in_goals
 from .base.causal_pasts import CausalPastStrategy
@@ -108,7 +109,7 @@ def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
     traffic = observe_traffic(problem.calls.loaded, problem.bounds)
     with defer_signals():
         if traffic.batches:
-            return translate_protocol(model, problem.bounds.dests, BatchInterpreter, traffic)
+            return translate_protocol(model, problem.bounds.dests, translate_batch_method, traffic)
         with suppress(Unsupported):
             return translate_protocol(model, problem.bounds.dests, traffic=traffic)
         return translate_with_loops(model, problem.bounds.dests, traffic=traffic)

@@ -41,12 +41,11 @@ from ..long_runs.result import STUCK_CALL
 from ..smtlib import Query, render_terms
 from ..trusted.proof_checker import InvalidProof, ProofChecker
 from ..trusted.requirements import PROVABLE, require_provable, translate_requirements
-from ..trusted.symexec import hypotheses
-from ..trusted.symexec.algorithm import CONTROL, STATE
-from ..trusted.symexec.bookkeeping import Bookkeeping, ignoring_bookkeeping
+from ..trusted.symexec.context import Bookkeeping, ignoring_bookkeeping
+from ..trusted.symexec.errors import FieldIsUsed, Unsupported
 from ..trusted.symexec.obstacles import add_other_obstacles
-from ..trusted.symexec.protocol import SymbolicProtocol
-from ..trusted.symexec.values import FieldIsUsed, Unsupported
+from ..trusted.symexec.translation.handlers import SymbolicProtocol
+from ..trusted.symexec.translation.model_interface import CONTROL, STATE
 from ..trusted.theories import user_properties
 from ..trusted.theories.theory import Condition, Conjunct, Theory
 from ..trusted.verdict import SignalCoverage, check_signals
@@ -381,7 +380,10 @@ class _ProofAttempt:
         requirements = translate_requirements(self.problem, self.hints, strategy.encoding, strategy.is_weak_order)
         search = strategy.create_search(samples, requirements.hints, self.effort, self.deadline)
         checker = ProofChecker(self.problem, requirements, search.solver, outcome.seeds)
-        outcome.notes, outcome.lemmas = strategy.notes, [*strategy.lemmas, *sorted(hypotheses.assumed)]
+        outcome.notes, outcome.lemmas = (
+            strategy.notes,
+            [*strategy.lemmas, *sorted(strategy.encoding.translation.hypotheses)],
+        )
         outcome.lost, outcome.guessed = search.dropped, search.candidates()
         queries: dict[Condition, Query] = {}
         try:

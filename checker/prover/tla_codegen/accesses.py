@@ -6,20 +6,9 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from ..trusted.smt.terms import BOOL, Term
-from ..trusted.symexec import shapes
-from ..trusted.symexec.shapes import (
-    Entries,
-    Fields,
-    Fixed,
-    Padded,
-    Scalar,
-    Shape,
-    Vector,
-)
-from ..trusted.symexec.values import (
-    Maybe,
-    Words,
-)
+from ..trusted.symexec.encoding import shapes
+from ..trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector
+from ..trusted.symexec.values import Maybe, Words
 from .layout import format_offset, format_record, quote, selectors
 
 

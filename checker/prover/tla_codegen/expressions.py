@@ -1,6 +1,6 @@
 """Formats symbolic values and SMT terms as TLA+ expressions, and lays them out in lines.
 
-The formulas encode a stored value as SMT functions (see `symexec.shapes`), whereas in TLA+ it has the same structure as
+The formulas encode a stored value as SMT functions (see `shapes`), whereas in TLA+ it has the same structure as
 in Python. So the main work is to turn applications back into accesses: at process i, `state.clock(k)` becomes
 `clock[i][k]`, and `state.seen(k, t)` becomes `<<k, t>> \\in seen[i]`. A process is represented by its number.
 
@@ -19,20 +19,12 @@ from precede.checker.tlc.cross_check.custom_specs import variable_name
 from precede.models import Message
 from ..trusted.smt import terms as smt
 from ..trusted.smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
-from ..trusted.symexec.algorithm import NUMBER, STATE
-from ..trusted.symexec.item_order import HeadChoice
-from ..trusted.symexec.operators import UNKNOWN_KEYS, default_value, is_defaultdict
-from ..trusted.symexec.shapes import (
-    Cell,
-    Entries,
-    Fields,
-    Fixed,
-    Padded,
-    Shape,
-    arbitrary_value,
-    field_names,
-    to_cells,
-)
+from ..trusted.symexec.encoding.cells import Cell, to_cells
+from ..trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Padded, Shape, arbitrary_value
+from ..trusted.symexec.errors import Unsupported
+from ..trusted.symexec.introspection.classes import field_names
+from ..trusted.symexec.operations.dicts import UNKNOWN_KEYS, default_value, is_defaultdict
+from ..trusted.symexec.translation.model_interface import NUMBER, STATE
 from ..trusted.symexec.values import (
     LOGGER,
     SEQUENCES,
@@ -41,7 +33,6 @@ from ..trusted.symexec.values import (
     SymCollection,
     SymString,
     SymTuple,
-    Unsupported,
     Value,
     equal,
     filter_branches,
@@ -49,6 +40,7 @@ from ..trusted.symexec.values import (
     unpad,
     value_of,
 )
+from ..trusted.symexec.values.item_order import HeadChoice
 from .accesses import format_access, key_expressions
 from .layout import enclose, format_offset, format_record, join_with, lay_out, quote, selectors
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ..trusted.symexec.protocol import SIGNAL
+from ..trusted.symexec.translation.model_interface import SIGNAL
 
 EVENTS_VARIABLE = r"VARIABLE events \* events[i]: the events of process i, with their dependencies"
 EVENTS_INIT = "\n    /\\ events = [i \\in Procs |-> <<>>]"

@@ -8,14 +8,10 @@ from collections.abc import Sequence
 from textwrap import indent
 from typing import Any
 
-from ..trusted.symexec.shapes import (
-    Fields,
-    field_names,
-)
-from ..trusted.symexec.values import (
-    EnumWord,
-    Unsupported,
-)
+from ..trusted.symexec.encoding.shapes import Fields
+from ..trusted.symexec.errors import Unsupported
+from ..trusted.symexec.introspection.classes import field_names
+from ..trusted.symexec.values import EnumWord
 
 WIDTH = 72
 

@@ -23,17 +23,41 @@ from precede.checker.tlc.cross_check.custom_specs import COARSER_MARKER, GENERAT
 from precede.models import Model
 from ..trusted.smt import terms as smt
 from ..trusted.smt.solver import is_valid
-from ..trusted.symexec import algorithm as direct
 from ..trusted.symexec import values as sym
-from ..trusted.symexec.algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action
-from ..trusted.symexec.classes import is_dict_record
-from ..trusted.symexec.heap import Sharing
-from ..trusted.symexec.interpreter import Interpreter
+from ..trusted.symexec.encoding.shapes import (
+    AnyOrder,
+    Entries,
+    Fields,
+    Fixed,
+    Shape,
+    arbitrary_value,
+    get_part,
+    walk_shapes,
+)
+from ..trusted.symexec.errors import Unsupported
+from ..trusted.symexec.evaluator import Evaluator
+from ..trusted.symexec.introspection.classes import is_dict_record
 from ..trusted.symexec.obstacles import add_other_obstacles
-from ..trusted.symexec.prompt_protocol import simplify_without_self_sends
-from ..trusted.symexec.protocol import FROM, SIGNAL, Handler, Move, translate_protocol
-from ..trusted.symexec.shapes import AnyOrder, Entries, Fields, Fixed, Shape, arbitrary_value, get_part, walk_shapes
-from ..trusted.symexec.values import Branch, SymCollection, Unsupported, Value
+from ..trusted.symexec.operations.iteration import to_set
+from ..trusted.symexec.translation import algorithm as direct
+from ..trusted.symexec.translation.algorithm import Action
+from ..trusted.symexec.translation.handlers import Handler, Move
+from ..trusted.symexec.translation.model_interface import (
+    CONTROL,
+    DEPENDS_ON,
+    FROM,
+    ME,
+    NUMBER,
+    SENDER,
+    SIGNAL,
+    STATE,
+    TO,
+    symbolic_packet,
+)
+from ..trusted.symexec.translation.prompt_protocol import simplify_without_self_sends
+from ..trusted.symexec.translation.protocol import translate_protocol
+from ..trusted.symexec.values import Branch, SymCollection, Value
+from ..trusted.symexec.values.heap import Sharing
 from .expressions import SEPARATOR, DefinitionWriter, RecordType, Verbatim, is_unchanged, state_variables
 from .fixed_text import (
     EVENT_OPERATORS,
@@ -145,7 +169,7 @@ class _DirectModule:
         with suppress(Unsupported):
             of_state = self._evaluate_facts("state_facts", arbitrary_value(algorithm.state, STATE))
             state_facts = self._define("StateFacts", "i", of_state)
-            of_packet = self._evaluate_facts("packet_facts", direct.symbolic_packet(algorithm.control, TO))
+            of_packet = self._evaluate_facts("packet_facts", symbolic_packet(algorithm.control, TO))
             yield from [state_facts, self._define("PacketFacts", "packet", of_packet), MINIMALITY]
 
     def _semantic_actions(self) -> Iterator[str]:
@@ -171,8 +195,8 @@ class _DirectModule:
         yield f"{SEPARATOR}\n{SYSTEM}"
 
     def _evaluate_facts(self, method: str, argument: Value) -> sym.SymCollection:
-        run = Interpreter()
-        return run.to_set(run.call(run.attribute(self.model, method), [argument], {}))
+        evaluator = Evaluator(self.algorithm.translation)
+        return to_set(evaluator, evaluator.call(evaluator.attribute(self.model, method), [argument], {}))
 
 
 class TransportModule:

@@ -13,12 +13,12 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.support.errors import UsageError
 from precede.models import Model
-from .symexec.algorithm import SymbolicAlgorithm
-from .symexec.protocol import SymbolicProtocol
+from .symexec.translation.algorithm import SymbolicAlgorithm
+from .symexec.translation.handlers import SymbolicProtocol
 from .theories.theory import Conjunct, Theory
 from .theories.user_properties import minimality_conjuncts, translate_property
 from .theories.weak_order.conditions import WeakConditions
-from .theories.weak_order.user_properties import WeakPropertyInterpreter
+from .theories.weak_order.user_properties import WeakPastArgument
 
 PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality", "Agreement", "FifoOrder")
 
@@ -73,4 +73,4 @@ def translate_user_property(
     item: UserProperty, model: Model, encoding: SymbolicAlgorithm | SymbolicProtocol, is_weak_order: bool
 ) -> Conjunct:
     """Translate one property or hint, for the weak-order theory or for any other. Raises Unsupported."""
-    return translate_property(item, model, encoding, WeakPropertyInterpreter(model) if is_weak_order else None)
+    return translate_property(item, model, encoding, WeakPastArgument(model) if is_weak_order else None)

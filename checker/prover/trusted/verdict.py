@@ -12,7 +12,7 @@ from enum import Enum, auto
 from precede.checker.core.properties import UserProperty
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
-from .symexec.protocol import SymbolicProtocol
+from .symexec.translation.handlers import SymbolicProtocol
 from .theories.user_properties import holds_of_all_signals
 
 

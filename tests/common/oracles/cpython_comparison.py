@@ -24,17 +24,19 @@ from precede.checker.prover.invariants.base.sampling import Samples
 from precede.checker.prover.invariants.network.step_evaluation import bind_queue_heads, evaluate_steps
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.evaluation import Interpretation
-from precede.checker.prover.trusted.symexec import shapes
+from precede.checker.prover.trusted.smt.terms import DEST
 from precede.checker.prover.trusted.symexec import values as sym
-from precede.checker.prover.trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
-from precede.checker.prover.trusted.symexec.buffer_loops import translate_with_loops
-from precede.checker.prover.trusted.symexec.concrete import field_values, tabulate
-from precede.checker.prover.trusted.symexec.operators import Slice
-from precede.checker.prover.trusted.symexec.preconditions import components, forget_checked_caches
-from precede.checker.prover.trusted.symexec.queue_scans import ScanInterpreter
-from precede.checker.prover.trusted.symexec.scopes import OneShotIterator
-from precede.checker.prover.trusted.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
-from precede.checker.prover.trusted.symexec.values import SymString, Words
+from precede.checker.prover.trusted.symexec.encoding import shapes
+from precede.checker.prover.trusted.symexec.encoding.concrete import field_values, tabulate
+from precede.checker.prover.trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Scalar, Vector
+from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
+from precede.checker.prover.trusted.symexec.loops.queue_scans import QueueScans
+from precede.checker.prover.trusted.symexec.operations.iteration import iterate
+from precede.checker.prover.trusted.symexec.translation.handlers import SymbolicProtocol
+from precede.checker.prover.trusted.symexec.translation.methods import create_evaluator
+from precede.checker.prover.trusted.symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE
+from precede.checker.prover.trusted.symexec.values import SymString, Words, components
+from precede.checker.prover.trusted.symexec.values.scopes import OneShotIterator, Slice
 from precede.models import Message, Packet
 
 INT, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)
@@ -209,11 +211,10 @@ def collection_matches(value, actual, interpretation, assignment, typed):
 
 def compare_function(source, random, inputs=12):
     """Count the outcomes of the function `code` on random inputs. Raises Unsupported; AssertionError on a mismatch."""
-    forget_checked_caches()
-    code, run = load(source).code, ScanInterpreter("multicast", ("generated.py", 1))
+    code, run = load(source).code, create_evaluator(SymbolicProtocol(), ("generated.py", 1), QueueScans())
     value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
     if is_lazy := isinstance(value.value if isinstance(value, sym.Maybe) else value, OneShotIterator):
-        value = run.iterate(value)
+        value = iterate(run, value)
     for part in components(value):
         if isinstance(part, sym.Unreadable):
             raise part.error

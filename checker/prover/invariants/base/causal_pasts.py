@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...trusted.symexec.algorithm import SymbolicAlgorithm
+from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
 from ...trusted.theories.base.conditions import DirectConditions
 from ...trusted.theories.theory import Conjunct
 from . import incremental_templates

@@ -18,7 +18,8 @@ from precede.proofs.framework.solver import defer_signals
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation
 from ...trusted.smt.solver import is_valid
-from ...trusted.symexec.algorithm import CONTROL, ME, STATE, Action, SymbolicAlgorithm
+from ...trusted.symexec.translation.algorithm import Action, SymbolicAlgorithm
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, STATE
 from ...trusted.theories.base import axioms
 from ...trusted.theories.base.event_clocks import EventConditions, ignores_message_numbers
 from ...trusted.theories.theory import Conjunct

@@ -13,8 +13,8 @@ from itertools import permutations, product
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, holds_in_all
 from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, forall, implies, lt
-from ...trusted.symexec.algorithm import CONTROL, ME, SENDER, STATE, TO
-from ...trusted.symexec.shapes import Shape
+from ...trusted.symexec.encoding.shapes import Shape
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, SENDER, STATE, TO
 from ...trusted.theories.base.axioms import CLOCK, COPY_PAST, COUNT_TO, LATEST, STATE_PAST, SymbolicPast, maximum
 from ...trusted.theories.slots import Slot, find_slots
 from ...trusted.theories.theory import Conjunct

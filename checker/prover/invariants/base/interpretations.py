@@ -8,20 +8,12 @@ from typing import Any
 from precede.checker.core.causal_past import Past
 from precede.models import Message, Packet
 from ...trusted.smt.evaluation import Interpretation, Tables
-from ...trusted.smt.terms import INT, Term
-from ...trusted.symexec.algorithm import (
-    CONTROL,
-    DEST,
-    ME,
-    NUMBER,
-    SENDER,
-    STATE,
-    TO,
-    SymbolicAlgorithm,
-)
-from ...trusted.symexec.concrete import tabulate
-from ...trusted.symexec.protocol import SymbolicProtocol
-from ...trusted.symexec.shapes import has_groups
+from ...trusted.smt.terms import DEST, INT, Term
+from ...trusted.symexec.encoding.concrete import tabulate
+from ...trusted.symexec.encoding.shapes import has_groups
+from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
+from ...trusted.symexec.translation.handlers import SymbolicProtocol
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE, TO
 from ...trusted.theories.base import axioms
 from ...trusted.theories.base.axioms import CLOCK, COUNT_TO, LATEST, past_symbols
 

@@ -22,17 +22,11 @@ from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
 from ...trusted.smt.evaluation import Interpretation, Tables
-from ...trusted.symexec.algorithm import (
-    CONTROL,
-    DEPENDS_ON,
-    STATE,
-    TO,
-    Action,
-    SymbolicAlgorithm,
-)
-from ...trusted.symexec.concrete import ValueReader, tabulate, to_immutable
+from ...trusted.symexec.encoding.concrete import ValueReader, tabulate, to_immutable
+from ...trusted.symexec.errors import Unsupported
 from ...trusted.symexec.rewrite_advice import violated_obligation
-from ...trusted.symexec.values import Unsupported
+from ...trusted.symexec.translation.algorithm import Action, SymbolicAlgorithm
+from ...trusted.symexec.translation.model_interface import CONTROL, DEPENDS_ON, STATE, TO
 from .interpretations import build_interpretation, count_by_sender
 from .vectorised import InterpretationBatch
 

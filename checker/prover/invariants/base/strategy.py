@@ -12,8 +12,9 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import UserProperty
 from ...trusted.requirements import translate_user_property
 from ...trusted.smt.evaluation import Interpretation
-from ...trusted.symexec.algorithm import CONTROL, STATE, SymbolicAlgorithm
-from ...trusted.symexec.protocol import SymbolicProtocol
+from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
+from ...trusted.symexec.translation.handlers import SymbolicProtocol
+from ...trusted.symexec.translation.model_interface import CONTROL, STATE
 from ...trusted.theories.slots import find_slots
 from ...trusted.theories.theory import SYSTEM, Conjunct
 from .candidates import CandidateGenerator

@@ -14,8 +14,8 @@ from itertools import combinations, permutations, product
 from typing import NamedTuple
 
 from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import INT, MEMBER, PROCESS, Term, and_, eq, exists, le, not_, or_
-from ...trusted.symexec.algorithm import CONTROL, DEST, NUMBER, SENDER, STATE
+from ...trusted.smt.terms import DEST, INT, MEMBER, PROCESS, Term, and_, eq, exists, le, not_, or_
+from ...trusted.symexec.translation.model_interface import CONTROL, NUMBER, SENDER, STATE
 from ...trusted.theories.base.axioms import (
     CLOCK,
     COPY_PAST,

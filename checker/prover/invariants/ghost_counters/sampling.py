@@ -19,11 +19,11 @@ from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, Send
 from precede.checker.core.semantics import StepTaken, Transit
 from precede.models import Packet, Step
 from ...trusted.smt.evaluation import Interpretation, Tables
-from ...trusted.smt.terms import Symbol
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
-from ...trusted.symexec.concrete import tabulate, to_immutable
-from ...trusted.symexec.protocol import SIGNAL, Handler
-from ...trusted.symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from ...trusted.smt.terms import DEST, Symbol
+from ...trusted.symexec.encoding.concrete import tabulate, to_immutable
+from ...trusted.symexec.loops.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from ...trusted.symexec.translation.handlers import Handler
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, SENDER, SIGNAL, STATE, TO
 from ...trusted.theories.base.axioms import CLOCK, COUNT_TO, LATEST
 from ...trusted.theories.ghost_counters.axioms import (
     AMONG_ADDRESSED,

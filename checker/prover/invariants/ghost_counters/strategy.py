@@ -16,10 +16,10 @@ from precede.checker.core.result import SendEvent
 from precede.proofs.framework.solver import defer_signals
 from ...trusted.assumptions import TERMINATION_HYPOTHESIS
 from ...trusted.smt.solver import is_valid
-from ...trusted.symexec.algorithm import overrides
-from ...trusted.symexec.prompt_protocol import translate_prompt
-from ...trusted.symexec.protocol import SIGNAL, SymbolicProtocol
-from ...trusted.symexec.values import Unsupported
+from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.translation.handlers import SymbolicProtocol
+from ...trusted.symexec.translation.model_interface import SIGNAL, overrides
+from ...trusted.symexec.translation.prompt_protocol import translate_prompt
 from ...trusted.theories.ghost_counters.conditions import (
     ITERATION_STEPS,
     GhostConditions,

@@ -17,6 +17,7 @@ from itertools import permutations, product, repeat
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, holds_in_all
 from ...trusted.smt.terms import (
+    DEST,
     INT,
     ONE,
     PROCESS,
@@ -33,8 +34,8 @@ from ...trusted.smt.terms import (
     not_,
     or_,
 )
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...trusted.symexec.protocol import SIGNAL, SymbolicProtocol, format_shape
+from ...trusted.symexec.translation.handlers import SymbolicProtocol, format_shape
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, SIGNAL, STATE, TO
 from ...trusted.theories.base.axioms import COUNT_TO, COUNTERS, LATEST, k, q, t, u, within
 from ...trusted.theories.ghost_counters.axioms import (
     AMONG_ADDRESSED,

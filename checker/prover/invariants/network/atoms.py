@@ -25,9 +25,9 @@ from typing import NamedTuple
 
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt
-from ...trusted.symexec.algorithm import CONTROL, STATE
-from ...trusted.symexec.protocol import SymbolicProtocol, format_shape
-from ...trusted.symexec.shapes import Entries, Fields, Shape, order_symbol
+from ...trusted.symexec.encoding.shapes import Entries, Fields, Shape, order_symbol
+from ...trusted.symexec.translation.handlers import SymbolicProtocol, format_shape
+from ...trusted.symexec.translation.model_interface import CONTROL, STATE
 from ...trusted.theories.base.axioms import COUNT_TO, d, k, q, t, u, within
 from ...trusted.theories.network import axioms
 from ...trusted.theories.network.axioms import ARRIVED, KNOWN, TRANSMITTED, delivered, global_symbol, sent

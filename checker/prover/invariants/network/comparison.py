@@ -10,11 +10,9 @@ from typing import Any
 from precede.checker.core.result import SendEvent
 from precede.checker.core.semantics import StepTaken
 from precede.models import Message, Packet, Signal, Step
-from ...trusted.symexec.concrete import to_immutable
-from ...trusted.symexec.protocol import (
-    Handler,
-)
-from ...trusted.symexec.values import Unsupported
+from ...trusted.symexec.encoding.concrete import to_immutable
+from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.translation.handlers import Handler
 from ..base import sampling as base
 from ..base.sampling import Samples, mismatch_error
 from .observer import Observer, require_assumption

@@ -4,7 +4,7 @@ They relate the sender's variables to the full value that each receiver has deco
 copy is a message to one destination, TO; the sender is ME. A slot is one stored variable, such as a matrix.
 
 For example, a sender may transmit only the items of its vector V that have changed since its last copy to d. Those
-say little by themselves, so the proof is about a wrapper (symexec/delta_encoding.py) whose copies also carry the
+say little by themselves, so the proof is about a wrapper (`DecodingModel`) whose copies also carry the
 decoded vector. The templates here say that this agrees with V, except in items that the next copy would carry.
 """
 
@@ -20,13 +20,15 @@ from precede.checker.core.problem import Problem
 from precede.proofs.framework.solver import defer_signals
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, holds_in_all
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Term
+from ...trusted.smt.terms import BOOL, DEST, INT, PROCESS, Term
 from ...trusted.symexec import values as sym
-from ...trusted.symexec.algorithm import CONTROL, DEST, ME, NUMBER, STATE, TO, SymbolicAlgorithm
-from ...trusted.symexec.delta_encoding import DecodingModel, add_decoded_values
-from ...trusted.symexec.protocol import SymbolicProtocol, translate_protocol
-from ...trusted.symexec.shapes import arbitrary_value, has_groups
-from ...trusted.symexec.values import Unsupported
+from ...trusted.symexec.encoding.shapes import arbitrary_value, has_groups
+from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
+from ...trusted.symexec.translation.delta_encoding import DecodingModel, add_decoded_values
+from ...trusted.symexec.translation.handlers import SymbolicProtocol
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, NUMBER, STATE, TO
+from ...trusted.symexec.translation.protocol import translate_protocol
 from ...trusted.theories.base.axioms import STATE_PAST
 from ...trusted.theories.slots import find_slots
 from ...trusted.theories.theory import Conjunct

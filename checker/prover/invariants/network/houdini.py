@@ -16,7 +16,7 @@ from itertools import islice
 from precede.proofs.framework.solver import Undecided
 from ...trusted.condition_solver import RESOURCE_LIMITS
 from ...trusted.smt import terms as smt
-from ...trusted.symexec.algorithm import ME, SENDER
+from ...trusted.symexec.translation.model_interface import ME, SENDER
 from ...trusted.theories.base.axioms import d, k, t
 from ...trusted.theories.network.conditions import NetworkConditions
 from ...trusted.theories.theory import SYSTEM, Condition, Conjunct

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, holds_in_all
 from ...trusted.smt.terms import Symbol, Term, and_, eq, exists, forall, implies, not_, or_
-from ...trusted.symexec.algorithm import CONTROL, NUMBER, SENDER, STATE, TO
-from ...trusted.symexec.protocol import SymbolicProtocol
-from ...trusted.symexec.shapes import has_order, order_symbol
+from ...trusted.symexec.encoding.shapes import has_order, order_symbol
+from ...trusted.symexec.translation.handlers import SymbolicProtocol
+from ...trusted.symexec.translation.model_interface import CONTROL, NUMBER, SENDER, STATE, TO
 from ...trusted.theories.base.axioms import CLOCK, COPY_PAST, d, k, q, t, u, within
 from ...trusted.theories.network.axioms import AHEAD, KNOWN, LEFT, LEFT_EARLIER, r
 from ...trusted.theories.network.conditions import NetworkConditions

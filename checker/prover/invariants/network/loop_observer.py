@@ -12,10 +12,8 @@ from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, Send
 from precede.checker.core.semantics import StepTaken
 from precede.models import Message, Packet, Step
 from ...trusted.smt.terms import DEST
-from ...trusted.symexec.concrete import to_immutable
-from ...trusted.symexec.protocol import (
-    Handler,
-)
+from ...trusted.symexec.encoding.concrete import to_immutable
+from ...trusted.symexec.translation.handlers import Handler
 from ..base.sampling import Samples
 from .comparison import diagnose_mismatch, to_step_effect
 from .observer import Observer

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import Symbol, Term, and_, eq, exists, not_
-from ...trusted.symexec.algorithm import CONTROL, STATE
-from ...trusted.symexec.shapes import Entries, Fields, field_names
+from ...trusted.symexec.encoding.shapes import Entries, Fields
+from ...trusted.symexec.introspection.classes import field_names
+from ...trusted.symexec.translation.model_interface import CONTROL, STATE
 from ...trusted.theories.base.axioms import d, k, t
 from ...trusted.theories.network.axioms import global_symbol
 from ...trusted.theories.network.conditions import NetworkConditions

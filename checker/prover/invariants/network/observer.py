@@ -17,22 +17,16 @@ from precede.models import Message, Packet
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, Tables
 from ...trusted.smt.terms import DEST, PROCESS
-from ...trusted.symexec.algorithm import CONTROL, STATE
-from ...trusted.symexec.concrete import entry_key, has_shape, integers_in, tabulate
-from ...trusted.symexec.heap_queues import NO_TIES
-from ...trusted.symexec.operators import ONLY_ONE
-from ...trusted.symexec.protocol import (
-    FROM,
-    KEY_IS_NUMBER,
-    ONE_DELIVERY,
-    OWN_COPIES,
-    SIGNAL,
-    Handler,
-    SymbolicProtocol,
-)
-from ...trusted.symexec.shapes import Entries
-from ...trusted.symexec.statements import ONE_ITERATION
-from ...trusted.symexec.values import NO_REWRITE, Unsupported
+from ...trusted.symexec.encoding.concrete import entry_key, has_shape, integers_in, tabulate
+from ...trusted.symexec.encoding.shapes import Entries
+from ...trusted.symexec.errors import NO_REWRITE, Unsupported
+from ...trusted.symexec.library.heap_queues import NO_TIES
+from ...trusted.symexec.operations.iteration import ONLY_ONE
+from ...trusted.symexec.syntax.control_flow import ONE_ITERATION
+from ...trusted.symexec.translation.handlers import Handler, SymbolicProtocol
+from ...trusted.symexec.translation.methods import KEY_IS_NUMBER
+from ...trusted.symexec.translation.model_interface import CONTROL, FROM, SIGNAL, STATE
+from ...trusted.symexec.translation.protocol import ONE_DELIVERY, OWN_COPIES
 from ...trusted.theories.base.axioms import CLOCK, COUNT_TO
 from ...trusted.theories.network import axioms
 from ...trusted.theories.network.conditions import DELIVERS_ARRIVED, DELIVERS_OWN_PACKET, TRANSMITTED_ONCE

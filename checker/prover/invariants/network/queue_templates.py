@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 
 from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, and_, eq, exists, le, lt, not_, or_
-from ...trusted.symexec.algorithm import DEST, STATE
+from ...trusted.smt.terms import BOOL, DEST, INT, PROCESS, Term, and_, eq, exists, le, lt, not_, or_
+from ...trusted.symexec.translation.model_interface import STATE
 from ...trusted.theories.base.axioms import CLOCK, d, k, q, t, u
 from ...trusted.theories.network.axioms import KNOWN, OLDER, global_symbol
 from ...trusted.theories.network.conditions import NetworkConditions

@@ -32,12 +32,9 @@ from precede.checker.search.failures import replay_failure
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
 from ...trusted.smt.evaluation import Tables
-from ...trusted.symexec.algorithm import CONTROL, STATE
-from ...trusted.symexec.protocol import (
-    SymbolicProtocol,
-    Traffic,
-)
-from ...trusted.symexec.values import Unsupported
+from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.translation.handlers import SymbolicProtocol, Traffic
+from ...trusted.symexec.translation.model_interface import CONTROL, STATE
 from ..base.interpretations import build_interpretation
 from ..base.sampling import Samples, sized_bounds
 from .comparison import compare_calls, compare_steps

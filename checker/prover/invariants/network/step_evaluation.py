@@ -15,10 +15,10 @@ from precede.models import Message, Packet, Signal
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, compile_enumerator, compile_term
 from ...trusted.smt.terms import DEST, PROCESS, Term
-from ...trusted.symexec.algorithm import CONTROL, ME, STATE
-from ...trusted.symexec.concrete import ValueReader
-from ...trusted.symexec.protocol import SIGNAL, Handler, SymbolicProtocol
-from ...trusted.symexec.shapes import Cell
+from ...trusted.symexec.encoding.cells import Cell
+from ...trusted.symexec.encoding.concrete import ValueReader
+from ...trusted.symexec.translation.handlers import Handler, SymbolicProtocol
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, SIGNAL, STATE
 from ...trusted.theories.network.axioms import OLDER, transmits_in_order
 from ..base.sampling import Samples
 

@@ -8,14 +8,14 @@ from functools import partial
 
 from precede.checker.core.problem import Problem
 from precede.proofs.framework.solver import defer_signals
-from ...trusted.symexec.algorithm import STATE
-from ...trusted.symexec.buffer_loops import translate_with_loops
-from ...trusted.symexec.delta_encoding import DecodingModel
-from ...trusted.symexec.loop_variables import has_message
-from ...trusted.symexec.protocol import SymbolicProtocol
+from ...trusted.symexec.encoding.shapes import has_groups, walk_shapes
+from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.loops.buffer_loops import translate_with_loops
+from ...trusted.symexec.loops.loop_variables import has_message
 from ...trusted.symexec.rewrite_advice import BUFFER_LOOP
-from ...trusted.symexec.shapes import has_groups, walk_shapes
-from ...trusted.symexec.values import Unsupported
+from ...trusted.symexec.translation.delta_encoding import DecodingModel
+from ...trusted.symexec.translation.handlers import SymbolicProtocol
+from ...trusted.symexec.translation.model_interface import STATE
 from ...trusted.theories.network.axioms import basic_invariants
 from ...trusted.theories.network.conditions import DeltaConditions, NetworkConditions
 from ...trusted.theories.network.redundant_fields import find_buffer_axis, find_collections, find_id_axis

@@ -8,8 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import INT, PROCESS, Term, and_, eq, exists, le, lt, not_
-from ...trusted.symexec.algorithm import DEST
+from ...trusted.smt.terms import DEST, INT, PROCESS, Term, and_, eq, exists, le, lt, not_
 from ...trusted.theories.base.axioms import CLOCK, d, k, q, t, u
 from ...trusted.theories.network.axioms import ARRIVED, KNOWN, OLDER, TRANSMITTED, TRANSMITTER
 from ...trusted.theories.network.conditions import NetworkConditions

@@ -7,7 +7,8 @@ from itertools import product
 
 from ...trusted.smt import terms as smt
 from ...trusted.smt.terms import Term
-from ...trusted.symexec.algorithm import DEPENDS_ON, ME, STATE, Action, SymbolicAlgorithm
+from ...trusted.symexec.translation.algorithm import Action, SymbolicAlgorithm
+from ...trusted.symexec.translation.model_interface import DEPENDS_ON, ME, STATE
 from ...trusted.theories.weak_order.axioms import Barriers
 
 MAX_BARRIER_TESTS = 6

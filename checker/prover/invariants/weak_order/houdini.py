@@ -19,7 +19,8 @@ from ...tla_codegen.expressions import DefinitionWriter, state_variables
 from ...trusted.condition_solver import RESOURCE_LIMITS
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, holds_in_all
-from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, SymbolicAlgorithm
+from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
+from ...trusted.symexec.translation.model_interface import CONTROL, DEPENDS_ON, ME, STATE
 from ...trusted.theories.slots import find_slots
 from ...trusted.theories.theory import Condition, Conjunct
 from ...trusted.theories.weak_order.conditions import FifoBy, Plan, WeakConditions

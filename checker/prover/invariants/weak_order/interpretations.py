@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from precede.checker.core.causal_past import Past, Sent
 from precede.models import Packet
 from ...trusted.smt.evaluation import Interpretation
-from ...trusted.symexec.algorithm import CONTROL, STATE
+from ...trusted.symexec.translation.model_interface import CONTROL, STATE
 from ...trusted.theories.weak_order import axioms as weak
 from ...trusted.theories.weak_order.axioms import Barriers
 from ..base.interpretations import build_interpretation, count_by_sender

@@ -23,8 +23,9 @@ from precede.checker.core.result import InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.models import Message, Packet, Step
 from ...trusted.smt.evaluation import Interpretation
-from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, STATE, Action, SymbolicAlgorithm
-from ...trusted.symexec.values import Unsupported
+from ...trusted.symexec.errors import Unsupported
+from ...trusted.symexec.translation.algorithm import Action, SymbolicAlgorithm
+from ...trusted.symexec.translation.model_interface import CONTROL, DEPENDS_ON, STATE
 from ...trusted.theories.weak_order.axioms import Barriers
 from ...trusted.theories.weak_order.conditions import FifoBy, Plan, WaitRule
 from ..base import sampling as base

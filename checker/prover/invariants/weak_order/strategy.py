@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from ...trusted.smt.evaluation import Interpretation
-from ...trusted.symexec.algorithm import SymbolicAlgorithm
+from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
 from ...trusted.theories.theory import Conjunct
 from ..base.houdini import InvariantSearch
 from ..base.sampling import Samples

@@ -15,8 +15,9 @@ from collections.abc import Iterator, Sequence
 from itertools import permutations, product
 
 from ...trusted.smt import terms as smt
-from ...trusted.smt.terms import BOOL, INT, PROCESS, Term, and_, eq, le, lt
-from ...trusted.symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, SENDER, STATE, SymbolicAlgorithm
+from ...trusted.smt.terms import BOOL, DEST, INT, PROCESS, Term, and_, eq, le, lt
+from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
+from ...trusted.symexec.translation.model_interface import CONTROL, DEPENDS_ON, ME, SENDER, STATE
 from ...trusted.theories.base.axioms import COUNT_TO, LATEST, within
 from ...trusted.theories.slots import Slot
 from ...trusted.theories.theory import Conjunct

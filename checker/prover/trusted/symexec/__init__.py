@@ -1,9 +1,16 @@
 """Symbolic execution: translates a model's Python code into formulas, for an unknown number of processes.
 
-The entry points are `algorithm.translate_direct` for a direct model (no buffers, relays or signals) and
-`protocol.translate_protocol` for any other. The interpreter is a chain of subclasses, from `operators` through
-`library`, `expressions` and `statements` to `interpreter`, over the symbolic `values`. Z3, Python and TLC
-can all read the resulting terms. Code that cannot be translated exactly raises `Unsupported`.
+    clock[me - 1] += 1      becomes      state.clock(p) := state.clock(p) + 1 if p == me else state.clock(p)
 
-Throughout the prover, `smt` is the module `smt.terms` (formulas), and `sym` is `symexec.values` (symbolic values).
+Code that cannot be translated exactly raises `Unsupported`. docs/internals/symbolic-execution.md explains the method.
+
+- `translation`: the entry points, `translate_direct` and `translate_protocol`.
+- `evaluator`, `state`, `context`: the table of operations, the state of one call, and the facts about one model.
+- `syntax`: expressions and statements. `loops`: the ways to translate a loop; some are an `extension` of the evaluator.
+- `dispatch`, `operations`: operators and methods, by the kind of value. `library`: built-in and library functions.
+- `values`: symbolic values. `encoding`: stored values as SMT functions.
+- `introspection`: reads the model's functions and classes. `rewriting`: simplifies their syntax trees.
+- `errors`, `rewrite_advice`, `obstacles`: what the user is told of unsupported code.
+
+Throughout the prover, `smt` is the module `smt.terms` (formulas), and `sym` is the package `values`.
 """

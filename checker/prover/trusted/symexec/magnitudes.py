@@ -80,11 +80,6 @@ class Magnitudes:
         self._stored: defaultdict[str, set[Term]] = defaultdict(set)
         self._uses: dict[Use, None] = {}
 
-    def clear(self) -> None:
-        """Forget all that was recorded."""
-        self._stored.clear()
-        self._uses.clear()
-
     def note_stored(self, name: str, *values: object) -> None:
         """Record that the symbol or place of this name may get these values. All but integer terms are ignored."""
         self._stored[_place_of(name)].update(x for x in values if isinstance(x, Term) and x.sort == smt.INT)
@@ -221,7 +216,3 @@ def _add(a: _Growth, b: _Growth) -> _Growth:
 
 def _multiply(a: _Growth, b: _Growth) -> _Growth:
     return _Growth(gain=UNBOUNDED) if a.gain or b.gain else _Growth(rest=a.rest * b.rest)
-
-
-recorded = Magnitudes()
-"""The numbers of the latest translation."""

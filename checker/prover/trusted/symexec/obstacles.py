@@ -17,11 +17,11 @@ from typing import Any
 
 from precede.models import Model
 from . import rewrite_advice as advice
-from .classes import FORMATTERS, is_record, is_user_class
-from .interpreter import Interpreter
-from .sources import find_definition
-from .statements import is_library
-from .values import Unsupported
+from .errors import Unsupported
+from .introspection.classes import FORMATTERS, is_record, is_user_class
+from .introspection.definitions import find_definition
+from .library.library_calls import is_translated
+from .syntax.calls import is_library
 
 _ENTRY_POINTS = ("start", "send", "receive", "signal", "internal")
 
@@ -42,7 +42,7 @@ class _Scan:
     """Reads the functions that a model may call. A method counts if its name occurs, whatever the object."""
 
     def __init__(self, model: Model) -> None:
-        self.model, self.interpreter = model, Interpreter()
+        self.model = model
         self.classes: dict[type, None] = {type(model): None}
         self.attributes = set(_ENTRY_POINTS)
         self.functions: dict[FunctionType, None] = {}
@@ -103,17 +103,17 @@ class _Scan:
     def _check_call(self, function: Any) -> None:
         is_interpreted = _is_own(inspect.unwrap(function)) or function in (super, suppress)
         function = function.__origin__ if isinstance(function, GenericAlias) else function
-        if not is_interpreted and not is_record(function) and not self.interpreter.translates(function):
+        if not is_interpreted and not is_record(function) and not is_translated(function):
             raise advice.unsupported_call(function)
 
 
 def _is_own(function: Any) -> bool:
-    """Return whether the interpreter would execute the source of this function."""
+    """Return whether the evaluator would execute the source of this function."""
     return isinstance(function, FunctionType) and not is_library(function) and function.__code__.co_filename[0] != "<"
 
 
 def _executed_nodes(nodes: list[Any]) -> Iterator[ast.AST]:
-    """Yield the nodes that the interpreter may execute: none of annotations, `raise`, or the message of an `assert`."""
+    """Yield the nodes that the evaluator may execute: none of annotations, `raise`, or the message of an `assert`."""
     for node in nodes:
         if isinstance(node, ast.Raise | ast.arg):
             continue

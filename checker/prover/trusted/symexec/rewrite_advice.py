@@ -1,4 +1,8 @@
-"""The errors for Python constructs and library functions that are not translated, each with its own rewrite."""
+"""Builds the errors for Python constructs and library functions that are not translated.
+
+Each error has two texts for the user: what was found, and what to write instead. For `queue.insert(0, x)`, the advice
+is "append the item, and choose the next one with min(...)".
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,8 @@ import sys
 from enum import EnumType
 from typing import Any
 
-from .values import Unsupported, describe
+from .errors import Unsupported, UnsupportedWhile
+from .values import describe
 
 BUFFER_LOOP = (
     "keep the waiting packets in one list, and write `while ready := [p for p in pending if deliverable(p)]:` with "
@@ -123,7 +128,7 @@ def unsupported_statement(node: ast.stmt) -> Unsupported:
             advice = "define it at the top of the file"
         case _:
             advice = "split it into plain assignments, with one target each"
-    return Unsupported(what, advice)
+    return UnsupportedWhile(what, advice) if isinstance(node, ast.While) else Unsupported(what, advice)
 
 
 def unsupported_expression(node: ast.expr) -> Unsupported:

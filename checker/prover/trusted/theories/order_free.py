@@ -12,11 +12,11 @@ from collections.abc import Iterator, Sequence
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from ..smt import terms as smt
-from ..smt.terms import Symbol, Term
-from ..symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ..symexec.loop_variables import has_message
-from ..symexec.protocol import Handler, SymbolicProtocol
-from ..symexec.shapes import walk_shapes
+from ..smt.terms import DEST, Symbol, Term
+from ..symexec.encoding.shapes import walk_shapes
+from ..symexec.loops.loop_variables import has_message
+from ..symexec.translation.handlers import Handler, SymbolicProtocol
+from ..symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE, TO
 from .base import axioms
 from .theory import Condition, Conjunct, Theory
 

@@ -8,8 +8,9 @@ from dataclasses import dataclass
 
 from ..smt import terms as smt
 from ..smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_
-from ..symexec.algorithm import CONTROL, ME, SENDER, STATE, TO
-from ..symexec.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, field_names, non_key_shape
+from ..symexec.encoding.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, non_key_shape
+from ..symexec.introspection.classes import field_names
+from ..symexec.translation.model_interface import CONTROL, ME, SENDER, STATE, TO
 from ..symexec.values import Maybe, Words
 
 ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}

@@ -10,9 +10,8 @@ from functools import cache
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from ..smt import terms as smt
-from ..smt.terms import Term
-from ..symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ..symexec.protocol import SIGNAL
+from ..smt.terms import DEST, Term
+from ..symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, SIGNAL, STATE, TO
 from .base import axioms
 
 

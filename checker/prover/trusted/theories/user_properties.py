@@ -14,27 +14,29 @@ from precede.checker.core.properties import UserProperty, unwrap_partial
 from precede.models import Model, Signal
 from ..smt import terms as smt
 from ..smt.solver import is_valid
-from ..smt.terms import INT, PROCESS, RANK, Term
+from ..smt.terms import DEST, INT, PROCESS, RANK, Term
 from ..symexec import values as sym
-from ..symexec.algorithm import (
+from ..symexec.encoding.shapes import arbitrary_value
+from ..symexec.errors import Unsupported, locate_errors, source_location
+from ..symexec.evaluator import Evaluator
+from ..symexec.extension import Extension, Proceed
+from ..symexec.operations.iteration import to_set
+from ..symexec.translation.algorithm import SymbolicAlgorithm
+from ..symexec.translation.handlers import SymbolicProtocol
+from ..symexec.translation.model_interface import (
     CONTROL,
-    DEST,
     ME,
     NUMBER,
     SENDER,
+    SIGNAL,
     STATE,
     TO,
-    SymbolicAlgorithm,
-    locate_errors,
-    source_location,
     symbolic_message,
     symbolic_packet,
 )
-from ..symexec.interpreter import Interpreter
-from ..symexec.protocol import SIGNAL, SymbolicProtocol
-from ..symexec.scopes import BoundMethod, to_symbolic
-from ..symexec.shapes import arbitrary_value
-from ..symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
+from ..symexec.values import Branch, SymCollection, SymTuple, Value
+from ..symexec.values.constants import to_symbolic
+from ..symexec.values.scopes import BoundMethod
 from .base.axioms import CLOCK, COPY_PAST, STATE_PAST, required_on_copy, within
 from .theory import Conjunct
 
@@ -59,22 +61,22 @@ def facts_where(test: Callable[[Term, Term, Term], Term]) -> SymCollection:
     return SymCollection(frozenset, (Branch((k, t, d), test(k, t, d), fact),))
 
 
-class PropertyInterpreter(Interpreter):
-    """A symbolic interpreter that also supports the `past` argument of a property."""
+class PastArgument(Extension):
+    """Lets an evaluator use the `past` argument of a property."""
 
     def past(self, holder: str) -> SymTuple:
         """Return the symbolic past of a state, or of a copy."""
         return SymTuple(Past, (holder, sym.vector(tuple, PASTS[holder].known)))
 
-    def _evaluate(self, node: ast.expr) -> Value:
+    def on_evaluate_node(self, proceed: Proceed[Value], node: ast.expr) -> Value:
         """Evaluate an expression. If it is the past of an earlier message, mark its deliveries as untranslated."""
-        found = super()._evaluate(node)
+        found = proceed(node)
         return SymTuple(Past, (*found.items[:2], DELIVERIES)) if sym.is_a(found, Past) and not found.items[0] else found
 
-    def attribute(self, owner: Value, name: str) -> Value:
+    def on_attribute(self, proceed: Proceed[Value], owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
         if not sym.is_a(owner, Past):
-            return super().attribute(owner, name)
+            return proceed(owner, name)
         holder, counts, *_ = owner.items
         if name == "sent":
             k, t = smt.fresh(PROCESS), smt.fresh(INT)
@@ -88,36 +90,40 @@ class PropertyInterpreter(Interpreter):
         what = f"{name} of this past is read"
         raise Unsupported(what, "use sent, delivered, to, delivered_at and required of `past`")
 
-    def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+    def on_call_method(
+        self, proceed: Proceed[Value], value: Value, name: str, args: list[Value], keywords: dict[str, Value]
+    ) -> Value:
         """Evaluate `value.name(*args, **keywords)`."""
         if not sym.is_a(value, Past) or keywords or len(args) != (0 if name == "required" else 1):
-            return super().call_method(value, name, args, keywords)
+            return proceed(value, name, args, keywords)
         holder, counts, *_ = value.items
         if name == "required":
             return facts_where(PASTS[holder].required)
         addressed = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
-        facts = addressed if name == "to" else self.attribute(value, "delivered")
+        facts = addressed if name == "to" else self.evaluator.attribute(value, "delivered")
         # The facts are pairs (message, destination), like the items of a dict.
         matches = sym.filter_branches(facts, lambda fact: sym.equal(sym.value_of(fact), args[0]))
         return SymCollection(frozenset, tuple(fact._replace(item=sym.key_of(fact.item)) for fact in matches))
 
-    def build_conjunct(self, holder: str, formula: Term, text: str) -> Conjunct:
-        """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
-        whole = smt.and_(formula, *(one.formula for one in self.obligations))
-        return Conjunct(holder, smt.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
+
+def _build_conjunct(evaluator: Evaluator, holder: str, formula: Term, text: str) -> Conjunct:
+    """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
+    whole = smt.and_(formula, *(one.formula for one in evaluator.obligations))
+    return Conjunct(holder, smt.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
 
 
 def translate_property(
     user_property: UserProperty,
     model: Model,
     algorithm: SymbolicAlgorithm | SymbolicProtocol,
-    interpreter: PropertyInterpreter | None = None,
+    pasts: PastArgument | None = None,
 ) -> Conjunct:
     """Translate a property of states or of packets into a conjunct. Raises Unsupported."""
-    holder, interpreter = STATE if user_property.kind == "state" else CONTROL, interpreter or PropertyInterpreter()
+    holder, pasts = STATE if user_property.kind == "state" else CONTROL, pasts or PastArgument()
+    evaluator = Evaluator(algorithm.translation, [pasts])
     inputs = {
         "model": model, "process": RANK(ME), "state": arbitrary_value(algorithm.state, STATE),
-        "packet": symbolic_packet(algorithm.control, TO), "past": interpreter.past(holder),
+        "packet": symbolic_packet(algorithm.control, TO), "past": pasts.past(holder),
     }  # fmt: skip
     function, _, _ = unwrap_partial(user_property.function)
     with locate_errors(source_location(function)):
@@ -126,12 +132,12 @@ def translate_property(
             raise Unsupported(what, "state it of one `state` or one `packet`")
         if holder == CONTROL:
             _require_no_relays(algorithm)
-        answer = _call_property(interpreter, user_property, inputs)
+        answer = _call_property(evaluator, user_property, inputs)
         returned = answer.value if isinstance(answer, sym.Maybe) else answer  # None counts as false
         if not isinstance(returned, Term) or returned.sort != smt.BOOL:
             what = f"{user_property.name} may return {sym.describe(answer)}"
             raise Unsupported(what, "let every path return True or False")
-        return interpreter.build_conjunct(holder, sym.to_bool(answer), user_property.name)
+        return _build_conjunct(evaluator, holder, sym.to_bool(answer), user_property.name)
 
 
 def holds_of_all_signals(user_property: UserProperty, model: Model, protocol: SymbolicProtocol) -> bool:
@@ -140,12 +146,12 @@ def holds_of_all_signals(user_property: UserProperty, model: Model, protocol: Sy
     That is so if it begins with a test of the packet's type, for example. No invariant is used.
     """
     for shape in protocol.signals:
-        interpreter = PropertyInterpreter()
+        evaluator = Evaluator(protocol.translation, [pasts := PastArgument()])
         signal = SymTuple(Signal, (RANK(SENDER), RANK(TO), arbitrary_value(shape, SIGNAL)))
-        inputs = {"model": model, "packet": signal, "past": interpreter.past(CONTROL)}
+        inputs = {"model": model, "packet": signal, "past": pasts.past(CONTROL)}
         try:
-            answer = _call_property(interpreter, user_property, inputs)
-            formula = interpreter.build_conjunct(SIGNAL, sym.to_bool(answer), user_property.name).formula
+            answer = _call_property(evaluator, user_property, inputs)
+            formula = _build_conjunct(evaluator, SIGNAL, sym.to_bool(answer), user_property.name).formula
         except Unsupported:
             return False
         if not is_valid(formula):
@@ -153,12 +159,12 @@ def holds_of_all_signals(user_property: UserProperty, model: Model, protocol: Sy
     return True
 
 
-def _call_property(interpreter: PropertyInterpreter, user_property: UserProperty, inputs: dict[str, Value]) -> Value:
+def _call_property(evaluator: Evaluator, user_property: UserProperty, inputs: dict[str, Value]) -> Value:
     """Execute a property on those of the `inputs` that it needs. Raises Unsupported."""
     function, args, keywords = unwrap_partial(user_property.function)
     arguments = {name: to_symbolic(value) for name, value in keywords.items()}
     arguments |= {name: inputs[name] for name in user_property.needs}
-    return interpreter.call(function, list(map(to_symbolic, args)), arguments)
+    return evaluator.call(function, list(map(to_symbolic, args)), arguments)
 
 
 def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicProtocol) -> list[Conjunct]:
@@ -170,10 +176,10 @@ def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicPr
     ):
         with locate_errors(source_location(getattr(model, name))):
             _require_no_relays(algorithm)
-            interpreter = PropertyInterpreter()
-            asserted = interpreter.to_set(interpreter.call(interpreter.attribute(model, name), [argument], {}))
+            evaluator = Evaluator(algorithm.translation, [PastArgument()])
+            asserted = to_set(evaluator, evaluator.call(evaluator.attribute(model, name), [argument], {}))
             is_exact = sym.equal(asserted, facts_where(required))
-            found.append(interpreter.build_conjunct(holder, is_exact, f"{name} are the required facts"))
+            found.append(_build_conjunct(evaluator, holder, is_exact, f"{name} are the required facts"))
     return found
 
 

@@ -17,6 +17,7 @@ from precede.models import Message
 from ...smt import terms as smt
 from ...smt.evaluation import Tables
 from ...smt.terms import (
+    DEST,
     INT,
     ONE,
     PROCESS,
@@ -35,7 +36,7 @@ from ...smt.terms import (
     or_,
     plus,
 )
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE, TO
 
 CLOCK = Symbol("clock", (PROCESS, INT, PROCESS), INT)
 """clock(k, t, q): how many messages of q are in the past of the send of k.t, without k.t itself."""

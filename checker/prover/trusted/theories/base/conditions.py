@@ -13,8 +13,9 @@ from itertools import product
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from ...smt import terms as smt
-from ...smt.terms import Term, message_group
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
+from ...smt.terms import DEST, Term, message_group
+from ...symexec.translation.algorithm import Action, SymbolicAlgorithm
+from ...symexec.translation.model_interface import CONTROL, ME, NUMBER, SENDER, STATE, TO
 from ..theory import WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Conjunct, Theory
 from . import axioms
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from precede.checker.core.problem import Problem
 from ...smt import terms as smt
-from ...symexec.algorithm import DEST, ME, NUMBER, SENDER, SymbolicAlgorithm
+from ...smt.terms import DEST
+from ...symexec.translation.algorithm import SymbolicAlgorithm
+from ...symexec.translation.model_interface import ME, NUMBER, SENDER
 from ..theory import has_only_built_in_goals
 from . import axioms
 from .axioms import CLOCK, d, k

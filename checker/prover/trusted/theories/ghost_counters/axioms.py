@@ -17,8 +17,8 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, plus
-from ...symexec.algorithm import DEST, ME, NUMBER, SENDER
+from ...smt.terms import BOOL, DEST, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, plus
+from ...symexec.translation.model_interface import ME, NUMBER, SENDER
 from ..base.axioms import d, k, maximum, q, t, u, within
 
 PACKET_PAST = Symbol("behind packet", (PROCESS, PROCESS, INT, PROCESS), INT)

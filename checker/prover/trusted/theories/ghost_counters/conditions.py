@@ -22,12 +22,12 @@ from typing import NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from ...smt import terms as smt
-from ...smt.terms import Symbol, Term, and_, eq, exists, forall, implies, not_, or_
+from ...smt.terms import DEST, Symbol, Term, and_, eq, exists, forall, implies, not_, or_
 from ...symexec import values as sym
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, overrides
-from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol, Transmission
-from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
-from ...symexec.shapes import has_groups
+from ...symexec.encoding.shapes import has_groups
+from ...symexec.loops.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from ...symexec.translation.handlers import ITERATION, Handler, Move, SymbolicProtocol, Transmission
+from ...symexec.translation.model_interface import CONTROL, FROM, ME, NUMBER, SENDER, SIGNAL, STATE, TO, overrides
 from ..base import axioms as base
 from ..base.axioms import d, k, t
 from ..network import axioms as network

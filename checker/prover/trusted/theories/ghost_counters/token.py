@@ -9,8 +9,8 @@ from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import BOOL, Symbol, Term, and_, exists, implies, not_, or_
 from ...symexec import values as sym
-from ...symexec.algorithm import ME, STATE
-from ...symexec.protocol import Handler, Move, SymbolicProtocol
+from ...symexec.translation.handlers import Handler, Move, SymbolicProtocol
+from ...symexec.translation.model_interface import ME, STATE
 from ..base import axioms as base
 from ..slots import find_slots
 from ..theory import SYSTEM, Conjunct

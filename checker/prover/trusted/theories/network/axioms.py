@@ -25,11 +25,11 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from ...smt import terms as smt
-from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
+from ...smt.terms import BOOL, DEST, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
 from ...symexec import values as sym
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
-from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
-from ...symexec.shapes import Entries
+from ...symexec.encoding.shapes import Entries
+from ...symexec.translation.handlers import ITERATION, Handler, Move, SymbolicProtocol
+from ...symexec.translation.model_interface import CONTROL, FROM, ME, NUMBER, SENDER, SIGNAL, STATE
 from ..base.axioms import CLOCK, COPY_PAST, STATE_PAST, d, k, maximum, past_symbols, q, t, u, within
 
 COPY_SORTS = (PROCESS, INT, PROCESS)

@@ -11,10 +11,10 @@ from collections.abc import Iterator
 from itertools import product
 
 from ...smt import terms as smt
-from ...smt.terms import INT, PROCESS, Term, and_, exists, not_, or_
+from ...smt.terms import DEST, INT, PROCESS, Term, and_, exists, not_, or_
 from ...symexec import values as sym
-from ...symexec.algorithm import DEST, ME, NUMBER, SENDER
-from ...symexec.protocol import Handler, Move
+from ...symexec.translation.handlers import Handler, Move
+from ...symexec.translation.model_interface import ME, NUMBER, SENDER
 from ..base.axioms import CLOCK, within
 from .axioms import THIS, Transition, delivered, delivers_this
 from .loop_conditions import CallCondition, StepCondition

@@ -21,13 +21,13 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from ...smt import terms as smt
 from ...smt.solver import is_valid
-from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
+from ...smt.terms import DEST, Term, and_, exists, forall, implies, not_, or_
 from ...symexec import values as sym
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.buffer_loops import OTHER_ENTRIES_STAY
-from ...symexec.operators import ONLY_ONE
-from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
-from ...symexec.shapes import has_groups
+from ...symexec.encoding.shapes import has_groups
+from ...symexec.loops.loop_steps import OTHER_ENTRIES_STAY
+from ...symexec.operations.iteration import ONLY_ONE
+from ...symexec.translation.handlers import ITERATION, Handler, Move, SymbolicProtocol
+from ...symexec.translation.model_interface import CONTROL, FROM, ME, NUMBER, SENDER, SIGNAL, STATE, TO
 from ..base import axioms as base
 from ..base.axioms import CLOCK, d, k, past_symbols, t
 from ..base.conditions import instantiation_hints

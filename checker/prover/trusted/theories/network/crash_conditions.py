@@ -23,8 +23,8 @@ from precede.checker.core.bounds import Bounds
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import BOOL, PROCESS, Symbol, Term, and_, exists, forall, implies, not_, or_
-from ...symexec.algorithm import ME, NUMBER, SENDER
-from ...symexec.protocol import SIGNAL, Handler, SymbolicProtocol
+from ...symexec.translation.handlers import Handler, SymbolicProtocol
+from ...symexec.translation.model_interface import ME, NUMBER, SENDER, SIGNAL
 from ..base.axioms import d, k, t
 from . import axioms as network
 from .axioms import ARRIVED, DELIVERABLE, HELD, KNOWN, LEFT, LEFT_EARLIER, THIS, TRANSMITTED, TRANSMITTER, r

@@ -18,9 +18,9 @@ from typing import NamedTuple
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
-from ...symexec.algorithm import ME
-from ...symexec.buffer_loops import OUTER_VARIABLES
-from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from ...symexec.loops.loop_steps import OUTER_VARIABLES
+from ...symexec.translation.handlers import ITERATION, Handler, Move, SymbolicProtocol
+from ...symexec.translation.model_interface import FROM, ME, SIGNAL
 from ..base.axioms import k, t
 from . import axioms as network
 from .axioms import ARRIVED, HELD, THIS, Transition, moves_message

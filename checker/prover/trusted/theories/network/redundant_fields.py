@@ -17,11 +17,12 @@ from itertools import islice
 from precede.models import Message
 from ...smt import terms as smt
 from ...smt.solver import is_valid
-from ...smt.terms import BOOL, INT, PROCESS, Definitions, Symbol, Term
-from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, STATE
-from ...symexec.loop_variables import has_message
-from ...symexec.protocol import Move, SymbolicProtocol
-from ...symexec.shapes import Cell, Entries, Fields, Scalar, Shape
+from ...smt.terms import BOOL, DEST, INT, PROCESS, Definitions, Symbol, Term
+from ...symexec.encoding.cells import Cell
+from ...symexec.encoding.shapes import Entries, Fields, Scalar, Shape
+from ...symexec.loops.loop_variables import has_message
+from ...symexec.translation.handlers import Move, SymbolicProtocol
+from ...symexec.translation.model_interface import CONTROL, ME, NUMBER, STATE
 from ..slots import find_slots
 from .axioms import global_symbol, to_global
 

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from ...smt import terms as smt
 from ...smt.terms import (
     BOOL,
+    DEST,
     INT,
     PROCESS,
     ZERO,
@@ -34,7 +35,7 @@ from ...smt.terms import (
     or_,
     plus,
 )
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
+from ...symexec.translation.model_interface import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE
 from ..base import axioms as base
 from ..base.axioms import CLOCK, COUNT_TO, LATEST, d, k, maximum, q, t, u, within
 

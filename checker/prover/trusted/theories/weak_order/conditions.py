@@ -19,8 +19,9 @@ from typing import NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
 from ...smt import terms as smt
-from ...smt.terms import Term
-from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
+from ...smt.terms import DEST, Term
+from ...symexec.translation.algorithm import Action, SymbolicAlgorithm
+from ...symexec.translation.model_interface import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, TO
 from ..base.axioms import BROADCAST_DEFINITIONS, CLOCK, LATEST
 from ..base.conditions import at_step, has_direct_runs, instantiation_hints
 from ..theory import WAITS_NO_LONGER, Condition, Conjunct, Theory

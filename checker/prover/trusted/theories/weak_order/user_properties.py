@@ -9,13 +9,15 @@ from __future__ import annotations
 from precede.checker.core.causal_past import Sent
 from precede.models import Model
 from ...smt import terms as smt
-from ...smt.terms import INT, PROCESS
+from ...smt.terms import DEST, INT, PROCESS
 from ...symexec import values as sym
-from ...symexec.algorithm import DEST, symbolic_message
-from ...symexec.scopes import BoundMethod
-from ...symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
+from ...symexec.errors import Unsupported
+from ...symexec.extension import Proceed
+from ...symexec.translation.model_interface import symbolic_message
+from ...symexec.values import Branch, SymCollection, SymTuple, Value
+from ...symexec.values.scopes import BoundMethod
 from ..base.axioms import CLOCK, within
-from ..user_properties import PropertyInterpreter, facts_where
+from ..user_properties import PastArgument, facts_where
 from .axioms import DELIVERED_BEFORE, VIEWS, Function
 
 
@@ -32,23 +34,22 @@ def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
     return SymTuple(Past, (sym.vector(tuple, known), facts_where(delivered), Events))
 
 
-class WeakPropertyInterpreter(PropertyInterpreter):
-    """A symbolic interpreter for `past.sent`, `.delivered`, `.to(p)` and `.delivered_at(p)`, also of nested pasts."""
+class WeakPastArgument(PastArgument):
+    """Lets an evaluator use `past.sent`, `.delivered`, `.to(p)` and `.delivered_at(p)`, also of nested pasts."""
 
     def __init__(self, model: Model) -> None:
-        super().__init__()
         self._depends_on = Events if model.semantic else None
 
     def past(self, holder: str) -> SymTuple:
         """Return the symbolic past of a state, or of a copy."""
         return _symbolic_past(VIEWS[holder].past.known, VIEWS[holder].delivered)
 
-    def attribute(self, owner: Value, name: str) -> Value:
+    def on_attribute(self, proceed: Proceed[Value], owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
         if sym.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
             raise Unsupported("depends_on of a message is read", "use `precede check` for this property")
         if not sym.is_a(owner, Past):
-            return super().attribute(owner, name)
+            return super().on_attribute(proceed, owner, name)
         counts, delivered, _ = owner.items
         if name == "sent":
             k, t = smt.fresh(PROCESS), smt.fresh(INT)
@@ -59,10 +60,12 @@ class WeakPropertyInterpreter(PropertyInterpreter):
             return delivered if name == "delivered" else BoundMethod(name, owner)
         raise Unsupported(f"{name} of a past is read", "without causal order, use sent, delivered, to and delivered_at")
 
-    def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+    def on_call_method(
+        self, proceed: Proceed[Value], value: Value, name: str, args: list[Value], keywords: dict[str, Value]
+    ) -> Value:
         """Evaluate `value.name(*args, **keywords)`."""
         if not sym.is_a(value, Past) or keywords or len(args) != 1:
-            return super().call_method(value, name, args, keywords)
+            return super().on_call_method(proceed, value, name, args, keywords)
         counts, pairs, _ = value.items
         if name == "to":
             pairs = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))

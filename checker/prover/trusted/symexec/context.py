@@ -1,0 +1,105 @@
+"""The facts that one translation of a model collects across all its methods.
+
+A `Translation` is given to each evaluator, and stays with the translated model. For example, once any method has called
+NumPy, its `hypotheses` contain NO_OVERFLOW, which the report of the proof then lists.
+
+Nothing here outlives a `with` block. Two context variables spare deeply nested code an argument:
+
+- The *active* translation serves the functions on values that have no evaluator: `equal`, `merge` and `to_cells`.
+- `ignoring_bookkeeping` is an option of the caller, which applies to all translations in its block.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from typing import Any
+
+import numpy as np
+
+from .magnitudes import Magnitudes
+
+
+@dataclass
+class Bookkeeping:
+    """Which fields of one model a proof can leave out, because no step depends on them (see `translation.bookkeeping`).
+
+    A field is named by its path, such as "state.stats.sent". `operations.untracked` explains the guarantees.
+    """
+
+    is_enabled: bool = True
+    used: set[str] = field(default_factory=set)
+    """The fields that have turned out to affect a step, and so are tracked."""
+    untracked: set[str] = field(default_factory=set)
+    """The fields that the latest translation has left out."""
+    needs: set[tuple[str, str]] = field(default_factory=set)
+    """Pairs of a field and a guarantee about its contents on which some code relies."""
+    breaks: set[tuple[str, str]] = field(default_factory=set)
+    """Pairs of a field and a guarantee that some code breaks."""
+    aliased: set[str] = field(default_factory=set)
+    """The fields that hold an object which the model can still change under another name."""
+    stores_unprintable: bool = False
+    """Whether any object gets a part whose formatting runs code of the model."""
+    multiplied: set[str] = field(default_factory=set)
+    """The fields whose numbers are multiplied, or added to each other, and so may grow quickly."""
+
+
+_bookkeeping: ContextVar[Bookkeeping] = ContextVar("bookkeeping")
+_active: ContextVar[Translation] = ContextVar("translation")
+
+
+@contextmanager
+def ignoring_bookkeeping() -> Iterator[Bookkeeping]:
+    """Let the translations in the block, all of one model, leave out its bookkeeping."""
+    bookkeeping = Bookkeeping()
+    token = _bookkeeping.set(bookkeeping)
+    try:
+        yield bookkeeping
+    finally:
+        _bookkeeping.reset(token)
+
+
+@dataclass(eq=False)
+class Translation:
+    """What the evaluators of one model share. Each method is executed at least twice, so each sees all of it."""
+
+    bookkeeping: Bookkeeping = field(default_factory=lambda: _bookkeeping.get(Bookkeeping(is_enabled=False)))
+    hypotheses: set[str] = field(default_factory=set)
+    """What the formulas assume without proof (see the module `hypotheses`)."""
+    look_alikes: set[type] = field(default_factory=set)
+    """The classes that the model uses and that the formulas take for others: OrderedDict for dict, and NumPy's scalars
+    for int and bool. The few operations that tell them apart are then refused."""
+    magnitudes: Magnitudes = field(default_factory=Magnitudes)
+    """The numbers that are stored, and those that must not grow too large."""
+    checked_caches: set[Any] = field(default_factory=set)
+    """The functions under `functools.cache` whose cached results have been compared with their code."""
+    cache_arguments: dict[Any, dict[object, Any]] = field(default_factory=dict)
+    """For each of these functions, one symbolic argument list of each combination of types."""
+    _serials: Counter[str] = field(default_factory=Counter)
+
+    @property
+    def uses_arrays(self) -> bool:
+        """Whether the model creates NumPy arrays."""
+        return np.integer in self.look_alikes
+
+    def next_serial(self, purpose: str) -> int:
+        """Return 0, 1, 2 and so on for each purpose, to give new SMT functions distinct names."""
+        self._serials[purpose] += 1
+        return self._serials[purpose] - 1
+
+    @contextmanager
+    def activated(self) -> Iterator[None]:
+        """Make this the active translation in the block."""
+        token = _active.set(self)
+        try:
+            yield
+        finally:
+            _active.reset(token)
+
+
+def active_translation() -> Translation:
+    """Return the translation that is running; an empty one if none is."""
+    return _active.get(None) or Translation()

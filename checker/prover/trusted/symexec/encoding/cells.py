@@ -1,0 +1,161 @@
+"""Defines the SMT functions of a stored value after a step, in terms of the functions before it.
+
+A value is encoded by one function for each of its parts, as its *shape* prescribes (see `shapes`). The parameters of
+such a function are its *axes*, and a `Cell` is its definition:
+
+    M[me][k] = 0       state.M(axis0, axis1) := 0 if (axis0, axis1) == (me, k) else state.M(axis0, axis1)
+    seen.add((k, t))   state.seen(axis0, axis1) := (axis0, axis1) == (k, t) or state.seen(axis0, axis1)
+
+A set, dict or queue is encoded by the *keys* of its entries, which are the numbers in them. That is exact only if a key
+determines its entry. Such conditions go to the callback `require`, which makes them proof obligations. Throughout,
+`at` has the axes that the enclosing vectors and entries contribute.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import combinations
+
+from ...smt import terms as smt
+from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term
+from .. import magnitudes
+from .. import values as sym
+from ..context import active_translation
+from ..errors import Unsupported
+from ..values import Branch, SymCollection, Value, Words, is_word
+from .shape_inference import infer_shape
+from .shapes import (
+    AnyOrder,
+    Entries,
+    Fields,
+    Padded,
+    Scalar,
+    Shape,
+    Vector,
+    apply_symbol,
+    get_part,
+    has_order,
+    key_values,
+    non_key_shape,
+    order_symbol,
+    with_key_parts,
+)
+
+Require = Callable[[Term, str], None]
+"""A callback that records a proof obligation, with its description."""
+
+
+@dataclass(frozen=True)
+class Cell:
+    """The definition of one function of a stored value: its `value`, and when the enclosing entries are `present`."""
+
+    symbol: Symbol
+    value: Term
+    present: Term
+
+
+def to_cells(
+    shape: Shape, value: Value, path: str, require: Require, at: tuple[Term, ...] = (), present: Term = smt.TRUE
+) -> Iterator[Cell]:
+    """Define the functions of `arbitrary_value(shape, path)` so that it equals `value`. None is an absent entry."""
+    if isinstance(shape, Scalar):
+        if value is None:
+            value = {BOOL: smt.FALSE, INT: smt.ZERO, PROCESS: smt.variable("me", PROCESS)}[shape.sort]
+        elif shape.sort == PROCESS:
+            number = smt.as_process(value)
+            assert number is not None and number.offset == shape.offset
+            value = number.process
+        active_translation().magnitudes.note_stored(path, value)
+        yield Cell(apply_symbol(path, at, shape.sort).data, value, present)
+    elif isinstance(shape, Fields) and shape.kind is sym.Maybe:
+        has, value = sym.split_optional(value)
+        yield Cell(apply_symbol(f"{path}.test", at, BOOL).data, has, present)
+        _, inner = shape.parts
+        # While the value is None, its functions have fixed blank values, so that None has a single encoding.
+        given, blank = (to_cells(inner, x, f"{path}.value", require, at, present) for x in (value, None))
+        for a, b in zip(given, blank, strict=True):
+            yield Cell(a.symbol, smt.ite(has, a.value, b.value), a.present)
+    elif isinstance(shape, Fields):
+        if isinstance(shape.kind, Words) and value is not None:
+            value = sym.tuple_of(*(is_word(value, word) for word in shape.kind))
+        if shape.kind is Padded and value is not None:
+            value = sym.tuple_of(*sym.unpad(value))
+        for i, (name, part) in enumerate(shape.with_paths(path)):
+            yield from to_cells(part, value and value.items[i], name, require, at, present)
+    elif isinstance(shape, Vector):
+        axis = smt.variable(f"axis{len(at)}", PROCESS)
+        yield from to_cells(shape.item, value and value.at(axis), path, require, (*at, axis), present)
+    elif isinstance(shape, Entries) and shape.item is not None:
+        key = tuple(smt.variable(f"axis{i}", scalar.sort) for i, scalar in enumerate(shape.keys().values(), len(at)))
+        entries = value or SymCollection(set, ())
+        test, item = _find_entry(shape, entries, key, lambda c, text: require(smt.implies(present, c), text))
+        yield Cell(apply_symbol(path, (*at, *key), BOOL).data, test, present)
+        yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), smt.and_(present, test))
+        if shape.kind in (tuple, sorted, AnyOrder):
+            twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
+            require(smt.not_(smt.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
+        if has_order(shape):
+            yield _order_cell(shape, value or sym.tuple_of(), order_symbol(shape, path))
+
+
+def deduplicate(value: SymCollection, require: Require) -> SymCollection:
+    """Rewrite a set or a dict as one branch that yields each entry once."""
+    if value.distinct or [b.bound for b in value.branches] in ([], [()]):
+        return value
+    shape = infer_shape(value)
+    assert isinstance(shape, Entries)
+    key = tuple(smt.fresh(scalar.sort) for scalar in shape.keys().values())
+    test, item = _find_entry(shape, value, key, require)
+    found = SymCollection(value.kind, () if test is smt.FALSE else (Branch(key, test, item),), distinct=True)
+    return sym.with_default(found, value.default)
+
+
+def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], require: Require) -> tuple[Term, Value]:
+    """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
+    parts = key_values(shape, key)
+    for branch in value.branches if isinstance(value, SymCollection) else sym.branches(value):
+        if branch.test is not smt.FALSE:
+            active_translation().magnitudes.note_stored(magnitudes.KEYS, *(get_part(branch.item, at) for at in parts))
+    # Each branch gives at most one entry for the key. Where two branches give one, these must be equal.
+    keyed = (b._replace(item=with_key_parts(b.item, parts), ahead=None) for b in _restrict_to_key(shape, value, key))
+    unique = SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed))
+    cases = sym.find_by_key(unique, lambda _: smt.TRUE)
+    for (one, a), (other, b) in combinations(cases, 2):
+        are_equal = smt.FALSE
+        with suppress(Unsupported):  # objects that `==` does not compare by their contents must exclude each other
+            are_equal = sym.equal(a, b)
+        require(smt.implies(smt.and_(one, other), are_equal), "two entries with the same key are equal")
+    return smt.or_(*(test for test, _ in cases)), sym.merge_cases(cases) if cases else None
+
+
+def _make_unique(branch: Branch, require: Require) -> Branch:
+    """Narrow a branch for one key to one entry. If a number stays open, as in dict(pairs), require it to be unique."""
+    solution, test = smt.solve(branch.bound, branch.test)
+    item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
+    if [x.sort for x in unsolved] != [INT] or not any(unsolved[0] in term.free for term in sym.terms_of(item)):
+        return branch
+    greatest = smt.greatest(unsolved[0], test)
+    require(smt.implies(test, smt.eq(unsolved[0], greatest)), "two entries with the same key are equal")
+    return Branch((), smt.exists(unsolved, test), sym.substitute(item, {unsolved[0]: greatest}))
+
+
+def _restrict_to_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> list[Branch]:
+    """Return the branches of a collection, restricted to the entries with this key."""
+    parts = key_values(shape, key).items()
+    found = ((b, [sym.equal(get_part(b.item, at), x) for at, x in parts]) for b in sym.branches(value))
+    return [b._replace(test=smt.and_(b.test, *has_key)) for b, has_key in found]
+
+
+def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
+    """Define a queue's `ahead` predicate: an earlier branch comes first, and each branch keeps its own order."""
+    # The predicate takes two keys, one after the other.
+    half = len(ahead.takes) // 2
+    firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
+    cases = [
+        smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, smt.TRUE if i < j else a.is_ahead_of(b)))
+        for i, a in enumerate(firsts)
+        for j, b in enumerate(seconds[i:], i)
+    ]
+    return Cell(ahead, smt.or_(*cases), smt.TRUE)

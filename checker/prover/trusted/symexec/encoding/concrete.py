@@ -1,0 +1,278 @@
+"""Converts between a model's concrete Python values and tables of the SMT functions that encode them.
+
+A shape (see `shapes`) is the inferred type of a stored value: `Scalar`, `Fields` (a tuple or record), `Vector` (one
+item per process) or `Entries` (a set, dict or queue, whose entries are identified by their numbers, the *key*). A path
+such as `state.clock` names the function of one part. `Words` lists the possible values of a varying string.
+
+`tabulate` goes from Python to tables: the vector (4, 0, 7) at `state.clock` becomes {(1,): 4, (2,): 0, (3,): 7}, and
+the set {(2, 5)} becomes the predicate {(2, 5): True}. `ValueReader` goes back, from the formulas that define these
+functions after a step. With both, the prover tests on concrete states that the formulas compute what Python does.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from enum import Enum
+from itertools import combinations
+from logging import Logger
+from types import SimpleNamespace
+from typing import Any
+
+import numpy as np
+
+from ...smt.evaluation import Interpretation, Tables, compile_enumerator, compile_term
+from ...smt.terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term, from_bitmask, to_bitmask
+from ..introspection.classes import field_names
+from ..values import LOGGER, EnumWord, KeyedRecord, Maybe, Opaque, SymTuple, Untracked, Words, is_mutable
+from .shapes import (
+    AnyOrder,
+    Entries,
+    Fields,
+    Fixed,
+    Padded,
+    Scalar,
+    Shape,
+    Vector,
+    has_order,
+    non_key_shape,
+    order_symbol,
+    sequence_class,
+)
+
+Arguments = tuple[tuple[int, str], ...]
+"""The arguments of a function that are fixed so far, each with its sort."""
+
+
+class FrozenDict(frozenset[tuple[Any, Any]]):
+    """The items of a dict. Comparisons skip those that are 0 or empty, which merely reading a defaultdict adds."""
+
+    def significant(self) -> frozenset[tuple[Any, Any]]:
+        """Return the items that count in a comparison."""
+        return frozenset(item for item in self if not _is_blank(item[1]))
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, FrozenDict) and self.significant() == other.significant()
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    def __hash__(self) -> int:
+        return hash(self.significant())
+
+
+def _is_blank(value: Any) -> bool:
+    if isinstance(value, FrozenDict):
+        return not value.significant()
+    return all(item == 0 for item in value) if type(value) is tuple else value in (0, frozenset())
+
+
+def field_values(value: Any) -> tuple[Any, ...]:
+    """Return the items of a sequence, or the fields of a record in the order of its shape."""
+    if isinstance(value, tuple | list):
+        return tuple(value)
+    if isinstance(value, dict | SimpleNamespace):
+        return tuple(item for _, item in sorted((value if isinstance(value, dict) else vars(value)).items()))
+    return tuple(getattr(value, name) for name in field_names(type(value)))
+
+
+def _make_record(kind: Any, parts: list[Any]) -> Any:
+    """Build an immutable record without running its constructor; a plain tuple for a mutable class."""
+    if issubclass(kind, tuple):
+        return tuple.__new__(kind, parts)
+    if is_mutable(SymTuple(kind, ())):
+        return tuple(parts)
+    record = object.__new__(kind)
+    for name, part in zip(field_names(kind), parts, strict=True):
+        object.__setattr__(record, name, part)
+    return record
+
+
+def _to_plain(value: Any) -> Any:
+    """Return a NumPy array as nested tuples, a NumPy scalar as Python's, and a member of an Enum as its word."""
+    if isinstance(value, Enum):
+        return EnumWord(value)
+    return to_immutable(value.tolist()) if isinstance(value, np.ndarray | np.generic) else value
+
+
+def to_immutable(value: Any, shape: Shape | None = None) -> Any:
+    """Return a hashable form of a model's value, as `ValueReader` builds it. `tabulate` accepts both forms.
+
+    With the `shape` of a state, the result leaves out what the formulas do: untracked fields, and unknown orders.
+    """
+    if isinstance(shape, Fixed) and isinstance(shape.value, Untracked):
+        return shape.value
+    if isinstance(shape, Entries) and shape.kind is AnyOrder and isinstance(value, tuple | list | deque):
+        return AnyOrder(map(to_immutable, value))
+    if isinstance(shape, Fields) and _is_record_of(shape, value):
+        parts = list(map(to_immutable, field_values(value), shape.parts))
+        return tuple(parts) if isinstance(value, dict | SimpleNamespace) else _make_record(type(value), parts)
+    return _freeze(value)
+
+
+def _is_record_of(shape: Fields, value: Any) -> bool:
+    """Return whether the value, or the one that it is the immutable form of, is a record of the shape's class."""
+    if shape.kind in (Maybe, Padded) or not isinstance(shape.kind, type) or not field_names(shape.kind):
+        return False
+    return type(value) in (_real_class(shape), tuple) and len(field_values(value)) == len(shape.parts)
+
+
+def _freeze(value: Any) -> Any:
+    if isinstance(value, np.ndarray | np.generic | Enum):
+        return _to_plain(value)
+    if value is None or isinstance(value, int | str | FrozenDict | AnyOrder | Opaque):
+        return value
+    if isinstance(value, Logger):
+        return LOGGER
+    if isinstance(value, set | frozenset):
+        return frozenset(map(to_immutable, value))
+    if isinstance(value, dict) and not (value and all(type(key) is str for key in value)):
+        return FrozenDict(map(to_immutable, value.items()))
+    if isinstance(value, deque | dict | SimpleNamespace):
+        return tuple(map(to_immutable, value if isinstance(value, deque) else field_values(value)))
+    return _make_record(type(value), list(map(to_immutable, field_values(value))))
+
+
+def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments = ()) -> None:
+    """Enter a Python value of this shape into the tables of its functions."""
+    value = _to_plain(value)
+    if isinstance(shape, Scalar):
+        symbol = Symbol(path, tuple(sort for _, sort in at), shape.sort)
+        tables.setdefault(symbol, {})[tuple(x for x, _ in at)] = value - shape.offset
+    elif isinstance(shape, Fields) and shape.kind is Maybe:
+        for (name, part), item in zip(shape.with_paths(path), () if value is None else (True, value), strict=False):
+            tabulate(part, item, name, tables, at)
+    elif isinstance(shape, Fields):
+        # A varying string is stored as one test for each word but the last, and n + 1 items as a pair (first, rest).
+        value = tuple(value == word for word in shape.kind[:-1]) if isinstance(shape.kind, Words) else value
+        value = (value[0], value[1:]) if shape.kind is Padded else value
+        for (name, part), item in zip(shape.with_paths(path), field_values(value), strict=True):
+            tabulate(part, item, name, tables, at)
+    elif isinstance(shape, Vector):
+        for p, item in enumerate(value, 1):
+            tabulate(shape.item, item, path, tables, (*at, (p, PROCESS)))
+    elif isinstance(shape, Entries) and value:
+        non_key, entries = non_key_shape(shape), value.items() if isinstance(value, dict) else value
+        for item in entries:
+            key = (*at, *entry_key(shape, item))
+            tabulate(Scalar(BOOL), True, path, tables, key)
+            tabulate(non_key, item, f"{path}.entry", tables, key)
+        for a, b in combinations(entries, 2) if has_order(shape) else ():
+            key_pair = at + entry_key(shape, a) + entry_key(shape, b)
+            tabulate(Scalar(BOOL), True, order_symbol(shape, path).name, tables, key_pair)
+
+
+def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
+    """Return whether a Python value has this shape."""
+    value = _to_plain(value)
+    if shape is None or isinstance(shape, Fixed):
+        return shape is not None and bool(value == shape.value)
+    if isinstance(shape, Scalar):
+        return type(value) is (bool if shape.sort == BOOL else int)
+    if isinstance(shape, Fields) and shape.kind is Padded:
+        return isinstance(value, tuple | list) and has_shape(shape.parts[1], value[1:], processes)
+    kind = _real_class(shape)
+    is_immutable_form = type(value) in (tuple, frozenset, FrozenDict) and is_mutable(SymTuple(kind, ()))
+    if not (type(value) is kind or is_immutable_form or (kind is dict and isinstance(value, dict))):
+        return False
+    if isinstance(value, dict | SimpleNamespace):
+        entries = value if isinstance(value, dict) else vars(value)
+        if isinstance(shape, Fields) and entries.keys() != set(field_names(shape.kind)):
+            return False
+        value = value if isinstance(shape, Fields) else entries.items()
+    if isinstance(shape, Fields):
+        parts = field_values(value)
+        return len(parts) == len(shape.parts) and all(map(has_shape, shape.parts, parts, [processes] * len(parts)))
+    has_length = isinstance(shape, Entries) or len(value) == processes
+    return has_length and all(has_shape(shape.item, x, processes) for x in value)
+
+
+def _real_class(shape: Fields | Vector | Entries) -> Any:
+    """Return the Python class of the values of this shape."""
+    return sequence_class(shape) or (vars(shape.kind)["real"] if issubclass(shape.kind, KeyedRecord) else shape.kind)
+
+
+def integers_in(value: Any) -> set[int]:
+    """Return all integers in an immutable value."""
+    if isinstance(value, int):
+        return {int(value)}
+    if value is None or isinstance(value, str | Enum | Opaque):
+        return set()
+    return set().union(*map(integers_in, value if isinstance(value, frozenset) else field_values(value)))
+
+
+def entry_key(shape: Entries, item: Any) -> Arguments:
+    """Return the numbers that identify an entry of a collection."""
+    found = ((_part(item, indexes), scalar) for indexes, scalar in shape.keys().items())
+    return tuple(
+        (to_bitmask(x) if scalar.sort == GROUP else _to_plain(x) - scalar.offset, scalar.sort) for x, scalar in found
+    )
+
+
+def _part(value: Any, indexes: tuple[int, ...]) -> Any:
+    return _part(field_values(value)[indexes[0]], indexes[1:]) if indexes else value
+
+
+class ValueReader:
+    """Rebuilds a value, as `to_immutable` gives it, from definitions of functions. `count` counts evaluations."""
+
+    def __init__(self, definitions: Definitions, interpretation: Interpretation) -> None:
+        self.interpretation, self.count = interpretation, 0
+        self._by_name = {symbol.name: (symbol.axes, term) for symbol, term in definitions.items()}
+
+    def _evaluate(self, path: str, at: tuple[int, ...]) -> Any:
+        axes, term = self._by_name[path]
+        self.count += 1
+        return self.interpretation.evaluate(term, dict(zip(axes, at, strict=True)))
+
+    def read(self, shape: Shape, path: str, at: tuple[int, ...] = (), key: Any = None) -> Any:
+        """Build the value of this shape from the functions under `path`; `key` yields the numbers of an entry's key."""
+        if isinstance(shape, Fixed):
+            return self.interpretation.evaluate(shape.value) if isinstance(shape.value, Term) else shape.value
+        if shape == Scalar(GROUP):
+            return from_bitmask(next(key))
+        if isinstance(shape, Scalar):
+            return (next(key) if key and shape.is_key else self._evaluate(path, at)) + shape.offset
+        if isinstance(shape, Fields) and shape.kind is Maybe:
+            _, present = shape.parts
+            return self.read(present, f"{path}.value", at) if self._evaluate(f"{path}.test", at) else None
+        if isinstance(shape, Fields):
+            key = None if shape.kind is Padded else key  # n + 1 items are no part of an entry's key
+            parts = [self.read(part, name, at, key) for name, part in shape.with_paths(path)]
+            if isinstance(shape.kind, Words):
+                return shape.kind.select(parts)
+            if shape.kind is Padded:
+                first, rest = parts
+                return first, *rest
+            return _make_record(shape.kind, parts)
+        if isinstance(shape, Vector):
+            return tuple(self.read(shape.item, path, (*at, p)) for p in self.interpretation.domains[PROCESS])
+        return self._read_collection(shape, path, at)
+
+    def _read_collection(self, shape: Entries, path: str, at: tuple[int, ...]) -> Any:
+        """Build a set, a dict or a sequence of varying length from the keys that it has."""
+        if shape.item is None:
+            if shape.kind in (tuple, sorted, AnyOrder):
+                return ()
+            return FrozenDict() if shape.kind is dict else frozenset()
+        axes, has_key = self._by_name[path]
+        known = self.interpretation.variables | dict(zip(axes, at, strict=False))
+        keys = compile_enumerator(axes[len(at) :], has_key, compile_term)(self.interpretation, known)
+        present = (x for x in keys if self._evaluate(path, at + x))
+        found = {x: self._read_entry(shape, f"{path}.entry", at, x) for x in present}
+        if shape.kind in (AnyOrder, dict):
+            return (FrozenDict if shape.kind is dict else AnyOrder)(found.values())
+        if shape.kind is not tuple:
+            return tuple(sorted(found.values())) if shape.kind is sorted else frozenset(found.values())
+        # The position of an entry in a queue is the number of those ahead of it. If `ahead` is no total order, entries
+        # get lost here, and the comparison with Python fails as it should.
+        ahead = order_symbol(shape, path).name
+        by_position = {len([x for x in found if self._evaluate(ahead, x + key)]): key for key in found}
+        return tuple(found[by_position[i]] for i in range(len(found)) if i in by_position)
+
+    def _read_entry(self, shape: Any, path: str, at: tuple[int, ...], key: tuple[int, ...]) -> Any:
+        if shape.kind is not dict:
+            return self.read(shape.item, path, at + key, iter(key))
+        keys = (iter(key), None)  # the value of a dict is no part of the key
+        return tuple(
+            self.read(x, name, at + key, k) for (name, x), k in zip(shape.item.with_paths(path), keys, strict=True)
+        )

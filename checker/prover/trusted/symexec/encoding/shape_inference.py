@@ -1,0 +1,205 @@
+"""Infers the shape (the type, see `shapes`) of a symbolic value, and finds a shape that covers several values.
+
+A model declares no types, so the shape of its state is the join of the shapes of all values that its methods store:
+
+    infer_shape of set()       Entries(set, None)                 nothing is known of the items yet
+    infer_shape of {(me, t)}   Entries(set, Fields(tuple, ...))   an item is a process and an integer
+    join_shapes of the two     the second one
+
+A number that is the number of a process gets the sort PROCESS. Joined with another integer, it becomes a plain integer.
+A value without a shape, or two shapes without a join, raise Unsupported.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from contextlib import suppress
+from dataclasses import replace
+from functools import reduce
+from typing import Any
+
+from ...smt import terms as smt
+from ...smt.terms import BOOL, INT, PROCESS, Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..rewrite_advice import BUFFER_LOOP
+from ..values import SymCollection, SymString, SymTuple, Value, Words, possible_words
+from .shapes import (
+    AnyOrder,
+    Entries,
+    Fields,
+    Fixed,
+    Padded,
+    Scalar,
+    Shape,
+    Vector,
+    arbitrary_value,
+    has_queue,
+    sequence_class,
+)
+
+STORABLE_ADVICE = "store numbers, lists with one item for each process, dicts, sets, and objects that hold these"
+
+
+def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+    """Infer a value's shape; the terms `fixed` are expected never to change. Raises Unsupported if it has none."""
+    if isinstance(value, sym.Untracked) and value.fields:
+        return Fixed(value)
+    if value is None or isinstance(value, str) or value is sym.LOGGER or value in fixed:
+        return Fixed(value)
+    if isinstance(value, Term):
+        number = smt.as_process(value)
+        return Scalar(PROCESS, number.offset) if number else Scalar(value.sort)
+    if isinstance(value, sym.Maybe):
+        return _make_optional(infer_shape(value.value))
+    if isinstance(value, SymString):
+        return Fields(Words(value.words), (Scalar(BOOL),) * len(value.tests))
+    if isinstance(value, SymTuple):
+        return Fields(value.kind, tuple(infer_shape(item, fixed) for item in value.items))
+    if sym.is_vector(value) and value.kind in sym.VECTOR_KINDS:
+        return Vector(value.kind, infer_shape(value.branches[0].item))
+    if sym.is_padded(value) and value.kind in sym.VECTOR_KINDS:
+        return Fields(Padded, tuple(map(infer_shape, sym.unpad(value))))
+    if sym.is_a(value, dict, *sym.SETS) or (sym.is_a(value, *sym.SEQUENCES) and (value.ordered or value.ascending)):
+        item = None
+        for branch in value.branches:
+            item = join_shapes(item, infer_shape(branch.item) if value.ordered else _entry_shape(branch.item))
+        if value.kind in sym.SEQUENCES:
+            return Entries(sorted if value.ascending else tuple, item, _variant(value.kind))
+        is_ordered = value.kind is dict and value.ordered and not value.default
+        return Entries(value.kind, item, value.default, is_ordered)
+    may_be_buffer = sym.is_a(value, list, deque)
+    advice = f"for a buffer, {BUFFER_LOOP}; otherwise {STORABLE_ADVICE}" if may_be_buffer else STORABLE_ADVICE
+    raise Unsupported(f"{sym.describe(value)} is stored", advice)
+
+
+def infer_state_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+    """Like `infer_shape`, for the state of a model with buffers: a field may also be a list of unknown order."""
+    if isinstance(value, SymTuple):
+        return Fields(value.kind, tuple(infer_state_shape(item, fixed) for item in value.items))
+    if not isinstance(value, SymCollection) or value.kind not in (list, deque):
+        return infer_shape(value, fixed)
+    if value.vector or value.padded or value.ordered or value.ascending:
+        return infer_shape(value, fixed)
+    items = [infer_shape(branch.item) for branch in value.branches]
+    return Entries(AnyOrder, reduce(join_shapes, items) if items else None, value.kind, is_heap=value.is_heap)
+
+
+def _make_optional(shape: Shape) -> Fields:
+    if has_queue(shape):
+        raise Unsupported("a stored value is a queue or None", "write () for none")
+    return shape if isinstance(shape, Fields) and shape.kind is sym.Maybe else Fields(sym.Maybe, (Scalar(BOOL), shape))
+
+
+def _variant(kind: type) -> type | None:
+    return None if kind is tuple else kind
+
+
+def _entry_shape(item: Value) -> Shape:
+    """Infer the shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
+    shape, processes, group = infer_shape(item), Entries(frozenset, Scalar(PROCESS)), Scalar(smt.GROUP)
+    if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
+        return group if shape == processes else shape
+    key, rest = shape.parts
+    if isinstance(key, Fields) and Scalar(INT) not in key.parts:
+        key = Fields(key.kind, tuple(group if part == processes else part for part in key.parts))
+    return Fields(shape.kind, (group if key == processes else key, rest))
+
+
+def widen_without_queues(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+    """Widen a shape to cover this value, for a model without queues: tuples of varying length lose their order."""
+    # Go into records and vectors part by part, since a sequence of varying length may lie within.
+    if isinstance(value, SymTuple) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
+        before = known.parts if known else (None,) * len(value.items)
+        if len(before) == len(value.items):
+            return Fields(
+                value.kind, tuple(widen_without_queues(a, b, fixed) for a, b in zip(before, value.items, strict=True))
+            )
+    kind: Any = value.kind if sym.is_a(value, *sym.SEQUENCES) else None
+    if (
+        sym.is_vector(value)
+        and kind in (tuple, list)
+        and (not known or (isinstance(known, Vector) and known.kind is kind))
+    ):
+        return Vector(kind, widen_without_queues(getattr(known, "item", None), value.branches[0].item))
+    if sym.is_padded(value) and kind and (not known or getattr(known, "kind", None) is Padded):
+        return widen_without_queues(known, SymTuple(Padded, sym.unpad(value)))
+    if not kind or (known and sequence_class(known) is not kind):
+        return join_shapes(known, infer_shape(value, fixed))
+    with suppress(Unsupported):
+        if not has_queue(joined := join_shapes(known, infer_shape(value))):
+            return joined
+    # The join would be a queue, or does not exist: keep the items of both, without their order.
+    items = (*sym.branches(arbitrary_value(known, "") if known else sym.tuple_of()), *sym.branches(value))
+    is_heap = _is_heap_or_empty(value) and (not known or _is_heap_or_empty(arbitrary_value(known, "")))
+    item = reduce(join_shapes, (_entry_shape(b.item) for b in items)) if items else None
+    return Entries(AnyOrder, item, _variant(kind), is_heap=is_heap and kind is list and item is not None)
+
+
+def _is_heap_or_empty(value: Value) -> bool:
+    return getattr(value, "is_heap", False) or not any(sym.branches(value))
+
+
+def join_shapes(a: Shape | None, b: Shape) -> Shape:
+    """Return a shape that covers the values of both. Raises Unsupported if there is none."""
+    if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
+        return a or b
+    a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))  # a number that is not fixed after all
+    if Fixed(None) in (a, b):
+        return _make_optional(b if a == Fixed(None) else a)
+    if _is_maybe(a) or _is_maybe(b):
+        return _make_optional(join_shapes(_without_none(a), _without_none(b)))
+    return _join_strings(a, b) or _join_part_by_part(a, b) or _join_collections(a, b)
+
+
+def _is_maybe(shape: Shape) -> bool:
+    return isinstance(shape, Fields) and shape.kind is sym.Maybe
+
+
+def _without_none(shape: Shape) -> Shape:
+    """Return the shape of an optional value in the case that it is there."""
+    _, present = _make_optional(shape).parts
+    return present
+
+
+def _join_strings(a: Shape, b: Shape) -> Shape | None:
+    """Return the shape of a string that may be any word of either; None unless both are strings."""
+    texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
+    if not all(isinstance(text, str | Words) for text in texts):
+        return None
+    words = possible_words(*texts)
+    return Fields(Words(words), (Scalar(BOOL),) * (len(words) - 1))  # the last word needs no test
+
+
+def _join_part_by_part(a: Shape, b: Shape) -> Shape | None:
+    """Join two numbers, two vectors, or two records of one class and length; return None for other shapes."""
+    if isinstance(a, Scalar) and isinstance(b, Scalar) and {a.sort, b.sort} <= {INT, PROCESS}:
+        return a if a == b else Scalar(INT)
+    if isinstance(a, Fields) and isinstance(b, Fields) and a.kind is b.kind and len(a.parts) == len(b.parts):
+        return Fields(a.kind, tuple(map(join_shapes, a.parts, b.parts)))
+    if isinstance(a, Vector) and isinstance(b, Vector) and a.kind is b.kind:
+        return Vector(a.kind, join_shapes(a.item, b.item))
+    return None
+
+
+def _join_collections(a: Shape, b: Shape) -> Shape:
+    """Join two collections of one class. Sequences of different lengths make a queue. Raises Unsupported for others."""
+    if (kind := sequence_class(a)) and kind is sequence_class(b):
+        if Fields(kind, ()) in (a, b) and any(isinstance(s, Entries) and s.kind is sorted for s in (a, b)):
+            return a if isinstance(a, Entries) else b  # an empty sequence is sorted too
+        a, b = _as_queue(a), _as_queue(b)
+        if isinstance(a, Entries) and isinstance(b, Entries) and AnyOrder in (a.kind, b.kind):
+            is_heap = all(one.is_heap or one.item is None for one in (a, b)) and (a.is_heap or b.is_heap)
+            return Entries(AnyOrder, join_shapes(a.item, b.item) if b.item else a.item, a.variant, is_heap=is_heap)
+    if isinstance(a, Entries) and isinstance(b, Entries) and (a.kind, a.variant) == (b.kind, b.variant):
+        is_ordered = b.is_ordered and (a.is_ordered or a.item is None)
+        return a if b.item is None else replace(a, item=join_shapes(a.item, b.item), is_ordered=is_ordered)
+    first, second = (sym.describe(arbitrary_value(s, "")) for s in (a, b))
+    raise Unsupported(f"a stored value is {first} at one time and {second} at another", STORABLE_ADVICE)
+
+
+def _as_queue(sequence: Shape) -> Shape:
+    """Let the shape of a sequence forget its length."""
+    if not isinstance(sequence, Fields):
+        return sequence
+    return Entries(tuple, reduce(join_shapes, sequence.parts) if sequence.parts else None, _variant(sequence.kind))

@@ -1,0 +1,244 @@
+"""Shapes: the types of stored values, which decide how a value is encoded as SMT functions.
+
+Z3 cannot hold a collection of unknown size in a variable. So each part of a state becomes an uninterpreted function,
+which is named by its *path*:
+
+    state.M, a matrix              Vector(Vector(Scalar))   state.M(p, q): an integer
+    state.seen, a set of (k, t)    Entries(set, Fields)     state.seen(k, t): whether the set has this entry
+    state.Q, a queue               Entries(tuple, ...)      as for a set, and state.Q.ahead(key, other key)
+
+The *key* of an entry consists of the numbers and Booleans in it, outside nested collections; for a dict, those of its
+key. A *group* is a set of processes as a single term. `arbitrary_value` builds the most general value of a shape from
+such functions, and a method is executed on that value. Its argument `at` has the function arguments that the enclosing
+vectors and entries contribute.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from ...smt import terms as smt
+from ...smt.terms import BOOL, PROCESS, Symbol, Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names
+from ..rewrite_advice import BUFFER_LOOP
+from ..values import Branch, SymCollection, SymString, SymTuple, Value, Words
+from ..values.item_order import begins_with_variables
+
+
+@dataclass(frozen=True)
+class Fixed:
+    """The shape of a constant: None, a string, the process's own number, or the number of processes."""
+
+    value: Value
+
+
+@dataclass(frozen=True)
+class Scalar:
+    """The shape of a Boolean, an integer, a group, or the number of a process plus `offset`."""
+
+    sort: str
+    offset: int = 0
+    is_key: bool = True
+    """Whether it is part of the key of the entry that contains it."""
+
+    def value(self, term: Term) -> Value:
+        """Return the symbolic Python value that a term of this sort stands for."""
+        if self.sort == smt.GROUP:
+            return sym.group_members(term)
+        return smt.plus(smt.RANK(term), self.offset) if self.sort == PROCESS else term
+
+
+@dataclass(frozen=True)
+class Fields:
+    """The shape of a tuple or record of known length. For `Maybe`, the parts are a presence flag and the value."""
+
+    kind: Any
+    parts: tuple[Shape, ...]
+
+    def with_paths(self, path: str) -> list[tuple[str, Shape]]:
+        """Return each part with its path."""
+        names = field_names(self.kind) or range(len(self.parts))
+        return [(f"{path}.{name}", part) for name, part in zip(names, self.parts, strict=True)]
+
+
+@dataclass(frozen=True)
+class Vector:
+    """The shape of a sequence with one item for each process."""
+
+    kind: Any
+    item: Shape
+
+
+class Padded:
+    """The `kind` of the Fields that encode a sequence of n + 1 items: its first item, and a vector."""
+
+    _fields = ("first", "rest")
+
+
+@dataclass(frozen=True)
+class Entries:
+    """The shape of a set, a dict, a queue (`kind` is tuple), a sorted tuple (sorted) or another tuple (AnyOrder).
+
+    `item` is None while the collection has only been seen empty. `variant` is list or deque for such a sequence, and
+    the `Default` of a Counter or a defaultdict.
+    """
+
+    kind: Any
+    item: Shape | None
+    variant: Any = None
+    is_ordered: bool = False
+    """For a dict, whether the order of insertion is tracked, as that of a queue is (see `batches`)."""
+    is_heap: bool = False
+    """For AnyOrder, whether `heapq` has arranged the list."""
+
+    def __post_init__(self) -> None:
+        if has_optional(self.item):
+            raise Unsupported("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
+
+    def keys(self) -> dict[tuple[int, ...], Scalar]:
+        """Return the scalars that identify an entry, by their index paths in it."""
+        return {at: part for at, part in _key_scalars(self.item, ()) if self.kind is not dict or at[0] == 0}
+
+
+class AnyOrder(tuple[Any, ...]):
+    """A tuple whose order the formulas do not track. It equals each tuple with the same items."""
+
+    __slots__ = ()
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, tuple) and Counter(self) == Counter(other)
+
+    def __hash__(self) -> int:
+        return hash(frozenset(self))
+
+
+Shape = Fixed | Scalar | Fields | Vector | Entries
+
+
+def has_optional(shape: Shape | None) -> bool:
+    """Return whether a value of this shape, or a part of it, is optional or a varying string."""
+    if isinstance(shape, Vector):
+        return has_optional(shape.item)
+    return isinstance(shape, Fields) and (
+        shape.kind is sym.Maybe or isinstance(shape.kind, Words) or any(map(has_optional, shape.parts))
+    )
+
+
+def _key_scalars(shape: Shape | None, indexes: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
+    if isinstance(shape, Scalar) and shape.is_key:
+        yield indexes, shape
+    elif isinstance(shape, Fields) and shape.kind is not Padded:
+        for i, part in enumerate(shape.parts):
+            yield from _key_scalars(part, (*indexes, i))
+
+
+def walk_shapes(*shapes: Shape | None) -> Iterator[Shape]:
+    """Yield the shapes and all shapes nested in them."""
+    for shape in filter(None, shapes):
+        yield shape
+        yield from walk_shapes(*shape.parts) if isinstance(shape, Fields) else walk_shapes(getattr(shape, "item", None))
+
+
+def has_groups(*shapes: Shape | None) -> bool:
+    """Return whether a set of processes is the key of an entry in one of the shapes."""
+    return Scalar(smt.GROUP) in walk_shapes(*shapes)
+
+
+def sequence_class(shape: Shape | None) -> type | None:
+    """Return tuple, list or deque if the shape is such a sequence and no vector; else None."""
+    if isinstance(shape, Entries) and shape.kind in (tuple, sorted, AnyOrder):
+        return shape.variant or tuple
+    return shape.kind if isinstance(shape, Fields) and shape.kind in (tuple, list) else None
+
+
+def has_queue(shape: Shape | None) -> bool:
+    """Return whether a value of this shape is or contains a queue."""
+    if isinstance(shape, Fields):
+        return any(map(has_queue, shape.parts))
+    is_queue = isinstance(shape, Entries) and has_order(shape)
+    return is_queue or (isinstance(shape, Vector | Entries) and has_queue(shape.item))
+
+
+def has_order(shape: Entries) -> bool:
+    """Return whether the formulas track the order of the entries."""
+    return shape.kind is tuple or shape.is_ordered
+
+
+def order_symbol(shape: Entries, path: str) -> Symbol:
+    """Return the predicate on two keys of a queue that says whether the first entry is ahead of the second."""
+    return Symbol(f"{path}.ahead", tuple(key.sort for key in shape.keys().values()) * 2, BOOL)
+
+
+def get_part(value: Value, indexes: tuple[int, ...]) -> Value:
+    """Return the part of nested tuples at a path of indexes."""
+    return get_part(value.items[indexes[0]], indexes[1:]) if indexes else value
+
+
+def with_key_parts(value: Value, parts: dict[tuple[int, ...], Term], indexes: tuple[int, ...] = ()) -> Value:
+    """Return the entry with other terms at these index paths."""
+    if isinstance(value, SymTuple):
+        items = tuple(with_key_parts(x, parts, (*indexes, i)) for i, x in enumerate(value.items))
+        return sym.with_origins(SymTuple(value.kind, items), value.origins)
+    return parts.get(indexes, value)
+
+
+def apply_symbol(path: str, at: tuple[Term, ...], sort: str) -> Term:
+    """Return the function named `path`, applied to the arguments `at`."""
+    return Symbol(path, tuple(a.sort for a in at), sort)(*at)
+
+
+def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
+    """Return an arbitrary value of this shape, made of uninterpreted functions whose names begin with `path`."""
+    if isinstance(shape, Fixed):
+        return shape.value
+    if isinstance(shape, Scalar):
+        return shape.value(apply_symbol(path, at, shape.sort))
+    if isinstance(shape, Fields):
+        parts = tuple(arbitrary_value(part, name, at) for name, part in shape.with_paths(path))
+        if isinstance(shape.kind, Words):
+            return SymString(shape.kind, parts)
+        if shape.kind is Padded:
+            return sym.pad(*parts)
+        return sym.Maybe(*parts) if shape.kind is sym.Maybe else SymTuple(shape.kind, parts)
+    if isinstance(shape, Vector):
+        return sym.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
+    kind = sequence_class(shape) or shape.kind
+    default = shape.variant if kind is dict else None
+    if shape.kind is sorted:
+        found = arbitrary_value(Entries(set, shape.item), path, at).branches
+        return SymCollection(kind, found, ascending=True, by_variables=begins_with_variables(found))
+    if shape.kind is AnyOrder:
+        return SymCollection(kind, arbitrary_value(Entries(set, shape.item), path, at).branches, is_heap=shape.is_heap)
+    if shape.item is None:
+        return sym.with_default(SymCollection(kind, (), ordered=shape.kind is tuple), default)
+    bound = tuple(smt.fresh(key.sort) for key in shape.keys().values())
+    item = with_key_parts(arbitrary_value(shape.item, f"{path}.entry", (*at, *bound)), key_values(shape, bound))
+    branch = Branch(bound, apply_symbol(path, (*at, *bound), BOOL), item)
+    if not has_order(shape):
+        return sym.with_default(SymCollection(kind, (branch,), distinct=True), default)
+    if at:
+        what = f"a {kind.__name__} of varying length is kept in a collection"
+        raise Unsupported(what, f"make it a field of the state, or a set; for a buffer, {BUFFER_LOOP}")
+    return SymCollection(kind, (branch._replace(ahead=order_symbol(shape, path)),), ordered=True)
+
+
+def key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], Term]:
+    """Return the Python value of each part of a key, by its index path in the entry."""
+    return {indexes: scalar.value(k) for (indexes, scalar), k in zip(shape.keys().items(), key, strict=True)}
+
+
+def non_key_shape(shape: Entries) -> Shape:
+    """Return the shape of an entry with the parts of its key blanked out."""
+    keys = shape.keys()
+
+    def visit(part: Any, indexes: tuple[int, ...]) -> Shape:
+        if isinstance(part, Fields):
+            return Fields(part.kind, tuple(visit(inner, (*indexes, i)) for i, inner in enumerate(part.parts)))
+        return Fixed(None) if indexes in keys else part
+
+    return visit(shape.item, ())

@@ -1,0 +1,83 @@
+"""The errors with which symbolic execution refuses code, and their source locations.
+
+Code that cannot be translated exactly is never approximated. It raises `Unsupported`, which tells the user what the
+obstacle is, where it is, and what to write instead:
+
+    raise Unsupported("a range skips numbers", "go through all processes, and choose among them with `if`")
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from precede.checker.support.errors import SpecificationError
+
+NO_REWRITE = "no rewrite is known to make this provable; use `precede check`"
+
+
+class Unsupported(SpecificationError):
+    """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source line, `place`."""
+
+    def __init__(self, what: str, instead: str = "see docs/reference/provable-subset.md") -> None:
+        self.what, self.instead = re.sub(r" \(object \d+\)", "", what), instead  # as in the name of a slot
+        super().__init__(self.what)
+        self.place: tuple[str, int] | None = None
+        self.others: list[Unsupported] = []
+        """Further obstacles in the same model."""
+
+    @property
+    def is_curable(self) -> bool:
+        """Whether some rewrite of the same algorithm may be translated."""
+        return self.instead != NO_REWRITE
+
+    def at(self, place: tuple[str, int]) -> Unsupported:
+        """Set the file and the line, unless they are already set, and return this error."""
+        self.place = self.place or place
+        return self
+
+    def __str__(self) -> str:
+        where = "{}, line {}: ".format(*self.place) if self.place else ""
+        return "\n".join([f"unsupported: {where}{self.what}; {self.instead}", *map(str, self.others)])
+
+
+class MissingShape(Unsupported):
+    """The code reads a collection that has only been seen empty, perhaps because another method was refused."""
+
+
+class FieldIsUsed(Exception):
+    """These `fields` of the state were taken for bookkeeping, but a step depends on them (see `bookkeeping`)."""
+
+    def __init__(self, fields: Iterable[str]) -> None:
+        self.fields = frozenset(fields)
+
+
+def first_with_others(errors: Sequence[Unsupported]) -> Unsupported:
+    """Return the first of the errors of several methods, with those in `others` that are not its consequences."""
+    causes = [error for error in errors if not isinstance(error, MissingShape)] or errors
+    first, *others = (x for i, x in enumerate(causes) if all(x.what != earlier.what for earlier in causes[:i]))
+    first.others = others
+    return first
+
+
+def source_location(function: Any) -> tuple[str, int]:
+    """Return the file and the first line of a function."""
+    code = getattr(function, "__code__", None)
+    return (code.co_filename, code.co_firstlineno) if code else ("the model", 1)
+
+
+@contextmanager
+def locate_errors(location: tuple[str, int]) -> Iterator[None]:
+    """Attach this source location to any Unsupported error that the block raises without one."""
+    try:
+        yield
+    except Unsupported as error:
+        raise error.at(location) from None
+    except RecursionError:
+        raise Unsupported("the step is nested too deeply", "split or shorten it").at(location) from None
+
+
+class UnsupportedWhile(Unsupported):
+    """The obstacle is a `while` statement, which another loop strategy may be able to translate."""

@@ -1,0 +1,45 @@
+"""The base class of the objects that change how an evaluator performs some of its operations.
+
+The loop strategies are such extensions. This one would count the `while` loops that are executed:
+
+    class CountLoops(Extension):
+        count = 0
+
+        def on_execute(self, proceed, node):
+            self.count += isinstance(node, ast.While)
+            return proceed(node)
+
+    Evaluator(extensions=[CountLoops()])
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+if TYPE_CHECKING:
+    from .evaluator import Evaluator
+
+
+Result = TypeVar("Result")
+Proceed = Callable[..., Result]
+"""An operation as the later extensions and the evaluator itself would perform it."""
+HOOK_PREFIX = "on_"
+
+
+class Extension:
+    """A method `on_NAME(proceed, *arguments)` takes over the operation NAME of the evaluator.
+
+    It handles the cases that it knows, and passes the others to `proceed`. An extension serves a single evaluator.
+    """
+
+    evaluator: Evaluator
+
+    def attach(self, evaluator: Evaluator) -> None:
+        """Put each `on_` method in front of its operation. Raises AttributeError if there is no such operation."""
+        self.evaluator = evaluator
+        for hook in dir(self):
+            if hook.startswith(HOOK_PREFIX):
+                name = hook.removeprefix(HOOK_PREFIX)
+                setattr(evaluator, name, partial(getattr(self, hook), getattr(evaluator, name)))

@@ -1,0 +1,321 @@
+"""Decides which classes of a model the symbolic executor can translate, and finds their fields.
+
+It accepts plain Enums, and *records*: named tuples, dataclasses, and plain classes whose `__init__` sets their fields.
+The executor treats a record as the tuple of its fields, and reads `state.clock` as one of them. A class can make that
+wrong in many ways: by `__getattr__`, a descriptor, a metaclass, or a changed constructor. So `is_record` has a list of
+the special methods that are translated, and raises Unsupported for a class with any other. A `kind` is a class.
+"""
+
+from __future__ import annotations
+
+import ast
+import collections
+import copyreg
+import dataclasses
+import inspect
+import reprlib
+import sys
+from abc import ABC, ABCMeta
+from collections.abc import Mapping, Sequence
+from enum import Enum, EnumType, IntEnum, StrEnum
+from functools import cache
+from types import CodeType, FunctionType, MemberDescriptorType, SimpleNamespace
+from typing import Any, Generic, Protocol, cast
+
+from precede.models import Model
+from ..errors import Unsupported
+from ..values import KeyedRecord
+from .declared_fields import (
+    ATTRS_METADATA,
+    declared_fields,
+    declares_fields,
+    has_generated_order,
+    is_attrs_class,
+    is_frozen,
+    is_written_by_attrs,
+)
+from .definitions import find_definition
+
+CACHED_FUNCTION = type(cache(len))
+"""The type of a function under `functools.cache` or `lru_cache`."""
+FORMATTERS = ("__repr__", "__str__")
+"""The special methods that any record or Enum may define. Both are executed when a value is formatted."""
+COMPARISONS: dict[Any, str] = {
+    ast.Lt: "__lt__",
+    ast.LtE: "__le__",
+    ast.Gt: "__gt__",
+    ast.GtE: "__ge__",
+    ast.Eq: "__eq__",
+}
+OPERATORS: dict[Any, str] = {ast.Add: "__add__", ast.Sub: "__sub__", ast.BitOr: "__or__", ast.BitAnd: "__and__"}
+IN_PLACE_OPERATORS = {op: f"__i{name.removeprefix('__')}" for op, name in OPERATORS.items()}
+_OF_OBJECTS = {
+    *OPERATORS.values(),
+    *IN_PLACE_OPERATORS.values(),
+    "__bool__",
+    "__attrs_post_init__",
+    "__lt__",
+    "__le__",
+    "__gt__",
+    "__ge__",
+    "__getitem__",
+    "__iter__",
+    "__len__",
+    "__contains__",
+    "__post_init__",
+}
+"""The special methods that a record may also define unless it is a tuple."""
+_OF_MUTABLE_OBJECTS = {"__init__", "__setitem__", "__eq__", "__hash__"}
+"""The further ones that it may define unless it is frozen."""
+_METADATA = {
+    "__module__", "__qualname__", "__doc__", "__slots__", "__dict__", "__weakref__", "__annotations__", "__annotate__",
+    "__annotate_func__", "__annotations_cache__", "__orig_bases__", "__match_args__", "__firstlineno__",
+    "__static_attributes__", "__dataclass_fields__", "__dataclass_params__", "__slotnames__", "__classdictcell__",
+    "__abstractmethods__", "__parameters__", "__type_params__", "__protocol_attrs__", "__non_callable_proto_members__",
+    *ATTRS_METADATA,
+}  # fmt: skip
+"""Entries that Python puts into a class, and that do not count as special methods."""
+_INTERFACE_BASES: tuple[Any, ...] = (ABC, Generic, Protocol)
+"""Base classes of the standard library that give their instances no behaviour."""
+_TUPLE = collections.namedtuple("_TUPLE", "field")
+"""A sample that shows the type of a genuine field of a named tuple."""
+_PLAIN = "use a plain class or dataclass, and methods with ordinary names"
+
+
+def is_generated(kind: type, name: str) -> bool:
+    """Return whether `namedtuple`, `dataclass`, attrs or `Protocol` wrote this method for the class that has it."""
+    owner = next(base for base in kind.__mro__ if name in vars(base))
+    member = vars(owner)[name]
+    function = member.__func__ if type(member) in (staticmethod, classmethod) else member
+    if is_written_by_attrs(function):
+        is_in_place = function.__qualname__.endswith(f"{owner.__name__}.{name}")  # and not copied from elsewhere
+        return is_attrs_class(owner) and (is_in_place or name not in (*FORMATTERS, "__hash__", *_OF_OBJECTS))
+    is_of_protocol = function is object.__init__ or getattr(function, "__module__", None) == "typing"
+    if is_of_protocol and name in ("__init__", "__subclasshook__") and hasattr(owner, "_is_protocol"):
+        return True
+    # No flag marks such a method, so it is recognised by its names and globals. One that was copied from another class
+    # has that class in its qualified name.
+    if not isinstance(function, FunctionType) or function.__qualname__.split(".")[-2:-1] not in ([], [owner.__name__]):
+        return False
+    if name == "__repr__" and any(function.__globals__ is vars(module) for module in (dataclasses, reprlib)):
+        function = getattr(function, "__wrapped__", function)  # the guard against recursion
+    code: CodeType = function.__code__
+    if name == "__new__":  # `namedtuple` compiles it from a string
+        return function.__globals__.get("_tuple_new") is tuple.__new__ and code.co_filename == "<string>"
+    # Other methods are defined in one of these two modules, or compiled by `dataclass` in `__create_fn__`.
+    if any(function.__globals__ is vars(module) for module in (collections, dataclasses)):
+        return code.co_name.endswith(name) or code.co_name.endswith(name.strip("_"))
+    return code.co_qualname == f"__create_fn__.<locals>.{name}"
+
+
+def find_formatters(kind: type) -> list[Any]:
+    """Return those of the class's `__repr__` and `__str__` that neither Python nor a library has provided."""
+    members = {name: inspect.getattr_static(kind, name) for name in FORMATTERS}
+    return [member for name, member in members.items() if not _is_standard_formatter(kind, name, member)]
+
+
+def _is_standard_formatter(kind: type, name: str, member: Any) -> bool:
+    bases = (base for base in kind.__mro__ if base.__module__ in ("builtins", "enum", "types"))
+    is_inherited = any(member is vars(base).get(x, kind) for base in bases for x in (name, "__repr__"))
+    return is_inherited or is_generated(kind, name)
+
+
+def find_field_formatters(kind: Any) -> list[tuple[str, Any]]:
+    """Return the functions that an attrs class or a base has as `field(repr=...)`, each after its field's name."""
+    fields = (one for base in kind.__mro__ for one in vars(base).get("__attrs_attrs__", ()))
+    return [(one.name, one.repr) for one in fields if callable(one.repr)]
+
+
+def has_own_formatting(kind: Any) -> bool:
+    """Return whether formatting an object of this class, apart from its fields, may run code of the model."""
+    return bool(find_formatters(kind) or find_field_formatters(kind))
+
+
+def _is_special(name: str) -> bool:
+    return name.startswith("__") and name.endswith("__") and name not in _METADATA and name not in FORMATTERS
+
+
+def is_descriptor(member: Any) -> bool:
+    """Return whether reading or setting this class member runs code of its type."""
+    return any(hasattr(type(member), name) for name in ("__get__", "__set__", "__delete__"))
+
+
+def field_names(kind: Any) -> tuple[str, ...]:
+    """Return the field names of a record; none for a plain tuple or list."""
+    if not isinstance(kind, type) or issubclass(kind, tuple | list | KeyedRecord) or not is_user_class(kind):
+        return _declared_fields(kind)
+    return _assigned_fields(cast(Any, kind))
+
+
+def _declared_fields(kind: Any) -> tuple[str, ...]:
+    return tuple(x.name for x in declared_fields(kind)) if declares_fields(kind) else getattr(kind, "_fields", ())
+
+
+@cache
+def _assigned_fields(kind: type) -> tuple[str, ...]:
+    """Return the declared fields, and then the attributes that the constructors of the class and its bases assign."""
+    names = list(_declared_fields(kind) if declares_fields(kind) else ())
+    for base in reversed(kind.__mro__[:-1]):
+        for method in filter(
+            None, (user_method(base, name) for name in ("__init__", "__post_init__", "__attrs_post_init__"))
+        ):
+            names += _assigned_attributes(kind, method, set())
+    return tuple(dict.fromkeys(names))
+
+
+def _assigned_attributes(kind: type, method: FunctionType, seen: set[str]) -> list[str]:
+    """Return the attributes of `self` that a method assigns, also through the other methods that it names."""
+    names = []
+    for node in ast.walk(find_definition(method)):
+        # The first variable of the code is the method's `self`, whatever it is called.
+        if isinstance(node, ast.Attribute) and (ast.unparse(node.value),) == method.__code__.co_varnames[:1]:
+            if isinstance(node.ctx, ast.Store):
+                names.append(node.attr)
+            elif node.attr not in seen and (other := user_method(kind, node.attr)):
+                names += _assigned_attributes(kind, other, seen | {node.attr})
+    return names
+
+
+def user_method(kind: Any, name: str) -> FunctionType | None:
+    """Return the method of this name if the class or a base defines it with `def`."""
+    # A protocol has a stand-in for `__init__` that calls the next one.
+    bases = (x for x in getattr(kind, "__mro__", ()) if name in vars(x) and not _is_protocol_stand_in(vars(x)[name]))
+    owner = next(bases, None)
+    method = vars(owner)[name] if owner else None
+    return method if owner and isinstance(method, FunctionType) and not is_generated(owner, name) else None
+
+
+def _is_protocol_stand_in(member: Any) -> bool:
+    return isinstance(member, FunctionType) and member.__module__ == "typing" and member.__name__.startswith("_no_init")
+
+
+@cache
+def keyed_record(names: tuple[str, ...], real: type = dict) -> type:
+    """Return the `kind` of a dict with these sorted keys, or of a SimpleNamespace. `real` is its class in Python."""
+    return type(real.__name__, (KeyedRecord,), {"_fields": names, "real": real})
+
+
+def is_dict_record(kind: Any) -> bool:
+    """Return whether this is the `kind` of a dict whose keys are fixed strings."""
+    return isinstance(kind, type) and issubclass(kind, KeyedRecord) and vars(kind)["real"] is not SimpleNamespace
+
+
+def is_user_class(kind: type) -> bool:
+    """Return whether the class and all its bases, except `object`, are written by the user."""
+    modules = [base.__module__ for base in kind.__mro__[:-1] if base not in _INTERFACE_BASES]
+    is_foreign = any(
+        x.partition(".")[0] in (*sys.stdlib_module_names, "numpy", "attr") or x.startswith("precede.checker.")
+        for x in modules
+    )
+    return bool(modules) and not is_foreign and not issubclass(kind, Model)
+
+
+def is_record(kind: Any) -> bool:
+    """Return whether this is a named tuple, a dataclass or a plain class. Raises Unsupported if it has special
+    behaviour that is not translated."""
+    if not isinstance(kind, type):
+        return False
+    allowed = _OF_OBJECTS | _OF_MUTABLE_OBJECTS
+    if dataclasses.is_dataclass(kind):
+        _check_dataclass(kind)
+    elif is_attrs_class(kind):
+        _check_attrs_class(kind)
+    elif issubclass(kind, tuple) and hasattr(kind, "_fields"):
+        _check_named_tuple(kind)
+        allowed = set()
+    elif not is_user_class(kind):
+        return False
+    allowed = _OF_OBJECTS if is_frozen(kind) else allowed
+    if type(kind) not in (type, ABCMeta, type(Protocol)):
+        raise Unsupported(
+            f"{kind.__name__} has a metaclass, {type(kind).__name__}", "leave it out, or inherit from ABC"
+        )
+    if issubclass(kind, Mapping | Sequence) and not issubclass(kind, tuple | list | dict):  # `match` would index it
+        raise Unsupported(f"{kind.__name__} is registered as a Mapping or a Sequence", _PLAIN)
+    if kind in copyreg.dispatch_table:
+        raise Unsupported(f"copyreg has a function that copies {kind.__name__}", "do not register it")
+    for base in (base for base in kind.__mro__ if base not in (tuple, object, *_INTERFACE_BASES)):
+        for name, member in vars(base).items():
+            is_allowed = name in allowed and (isinstance(member, FunctionType) or name == "__hash__")
+            is_special = _is_special(name) or (name in ("_replace", "_make") and not allowed)
+            if is_special and not is_allowed and not is_generated(base, name):
+                raise Unsupported(f"{kind.__name__} defines {name}", _special_method_advice(name, member))
+    for name in field_names(kind) if allowed else ():  # those of a named tuple have been checked above
+        member = inspect.getattr_static(kind, name, None)
+        if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == name):
+            raise Unsupported(f"the field {name} of {kind.__name__} is a descriptor", "make it a plain attribute")
+        if member is None and not kind.__dictoffset__:
+            raise Unsupported(f"{kind.__name__} has no slot for {name}", "add it to __slots__")
+    return True
+
+
+def _special_method_advice(name: str, member: Any) -> str:
+    if getattr(member, "__module__", None) == "functools":
+        return "remove @total_ordering, and define the comparisons that the model uses"
+    return f"rename it to {name.strip('_')}, and call that method where Python called {name}"
+
+
+def _check_attrs_class(kind: Any) -> None:
+    """Raise Unsupported unless the constructor and assignments store their values as they are."""
+    for field in kind.__attrs_attrs__:
+        hooks = [x for x in ("validator", "converter", "on_setattr", "eq_key", "order_key") if getattr(field, x)]
+        if hooks or getattr(field.default, "takes_self", False):
+            what = f"the field {field.name} of {kind.__name__} has {' and '.join(hooks) or 'a default that reads self'}"
+            raise Unsupported(what, "declare a plain field, and check or compute its value where the object is created")
+    has_setter = kind.__setattr__ is not object.__setattr__ and not is_frozen(kind)
+    is_identity = is_frozen(kind) and kind.__eq__ is object.__eq__
+    has_two_orders = has_generated_order(kind) and any(user_method(kind, name) for name in COMPARISONS.values())
+    if has_setter or is_identity or has_two_orders or not is_written_by_attrs(vars(kind).get("__init__")):
+        raise Unsupported(
+            f"{kind.__name__} is no plain attrs class", "write @attrs.define or @attrs.frozen, without options"
+        )
+
+
+def _check_dataclass(kind: Any) -> None:
+    """Raise Unsupported unless the generated constructor and comparisons work field by field, as by default."""
+    options, fields = vars(kind).get("__dataclass_params__"), dataclasses.fields(kind)
+    plain = options and (options.eq or not options.frozen) and options.init and not issubclass(kind, tuple)
+    plain = plain and not is_attrs_class(kind)
+    given = {f.name for f in fields if f.init}
+    plain = plain and (len(given) == len(fields) or not options.frozen)
+    has_two_orders = plain and options.order and any(user_method(kind, name) for name in COMPARISONS.values())
+    if (
+        not plain
+        or has_two_orders
+        or user_method(kind, "__init__")
+        or given != inspect.signature(kind).parameters.keys()
+    ):
+        raise Unsupported(f"{kind.__name__} is no plain dataclass", "leave out the options of @dataclass and of field")
+    if hasattr(kind, "__post_init__") != ("__post_init__" in kind.__init__.__code__.co_names):
+        raise Unsupported(f"{kind.__name__} got __post_init__ after its definition", _PLAIN)
+
+
+def _check_named_tuple(kind: Any) -> None:
+    """Raise Unsupported unless the constructor takes exactly the fields, and each field reads its own position."""
+    if tuple(inspect.signature(kind).parameters) != kind._fields:
+        raise Unsupported(f"{kind.__name__} is no plain named tuple", _PLAIN)
+    for index, name in enumerate(kind._fields):
+        member: Any = inspect.getattr_static(kind, name, None)
+        if type(member) is not type(vars(_TUPLE)["field"]) or _index_of_getter(member) != index:
+            raise Unsupported(f"{kind.__name__} hides its field {name}", _PLAIN)
+
+
+def _index_of_getter(member: Any) -> int:
+    """Return the position that a field of a named tuple reads. Only its pickled form shows it."""
+    _, (index, _docstring) = member.__reduce__()
+    return int(index)
+
+
+def is_plain_enum(kind: Any) -> bool:
+    """Return whether this is an Enum without operators of its own."""
+    if type(kind) is not EnumType or kind.__bases__ not in ((Enum,), (IntEnum,), (StrEnum,), (str, Enum)):
+        return False
+    own = [name for name, member in vars(kind).items() if not _is_inherited(kind, name, member)]
+    if any(name in own and name not in kind.__members__ for name in ("name", "value", "_name_", "_value_")):
+        return False
+    return all(name in ("__new__", "__new_member__", "__init__") for name in filter(_is_special, own))
+
+
+def _is_inherited(kind: type, name: str, member: Any) -> bool:
+    """Return whether `enum` has copied this member from a base class, as it does with `__format__`."""
+    return any(vars(base).get(name, kind) is member for base in kind.__mro__[1:])

@@ -1,0 +1,90 @@
+"""Reads the fields of dataclasses and of attrs classes in one form, and tells which methods the library has generated.
+
+    @dataclass(order=True)
+    class Entry:
+        stamp: int                                   a DeclaredField that `==` and `<` compare
+        note: str = field(default="", compare=False)  one with a default, which they ignore
+
+The package attrs is never imported here: a model that has such a class has already loaded it.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import sys
+from types import FunctionType
+from typing import Any, NamedTuple
+
+NO_DEFAULT = dataclasses.MISSING
+ATTRS_METADATA = {"__attrs_attrs__", "__attrs_props__", "__attrs_own_setattr__"}
+
+
+class DeclaredField(NamedTuple):
+    """A field of a dataclass or an attrs class."""
+
+    name: str
+    argument: str | None
+    """The parameter of the constructor that sets it; None with `init=False`."""
+    default: Any
+    factory: Any
+    """The function that makes its default, or NO_DEFAULT."""
+    in_equality: bool
+    in_order: bool
+
+
+def is_attrs_class(kind: Any) -> bool:
+    """Return whether attrs has processed the class or one of its bases."""
+    return isinstance(kind, type) and hasattr(kind, "__attrs_attrs__")
+
+
+def declares_fields(kind: Any) -> bool:
+    """Return whether this is a dataclass or an attrs class."""
+    return dataclasses.is_dataclass(kind) or is_attrs_class(kind)
+
+
+def declared_fields(kind: Any) -> tuple[DeclaredField, ...]:
+    """Return the fields of a dataclass or an attrs class; none for another class."""
+    if is_attrs_class(kind):
+        return tuple(map(_attrs_field, kind.__attrs_attrs__))
+    return tuple(
+        DeclaredField(x.name, x.name if x.init else None, x.default, x.default_factory, x.compare, x.compare)
+        for x in (dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ())
+    )
+
+
+def _attrs_field(field: Any) -> DeclaredField:
+    attr = sys.modules["attr"]
+    factory = field.default.factory if isinstance(field.default, attr.Factory) else NO_DEFAULT
+    default = field.default if factory is NO_DEFAULT and field.default is not attr.NOTHING else NO_DEFAULT
+    return DeclaredField(field.name, field.alias if field.init else None, default, factory, field.eq, field.order)
+
+
+def is_written_by_attrs(function: Any) -> bool:
+    """Return whether attrs has compiled this method, or defines it in its own module."""
+    if not isinstance(function, FunctionType):
+        return False
+    is_compiled = function.__code__.co_filename.startswith("<attrs generated")
+    return is_compiled or function.__globals__.get("__name__") == "attr._make"
+
+
+def is_frozen(kind: Any) -> bool:
+    """Return whether this is a frozen dataclass or attrs class."""
+    if is_attrs_class(kind):
+        return is_written_by_attrs(kind.__setattr__) and kind.__setattr__.__name__ == "_frozen_setattrs"
+    return bool(getattr(getattr(kind, "__dataclass_params__", None), "frozen", False))
+
+
+def has_generated_order(kind: Any) -> bool:
+    """Return whether `<` compares the fields that are `in_order`, as tuples."""
+    if is_attrs_class(kind):
+        return is_written_by_attrs(vars(kind).get("__lt__"))
+    return bool(getattr(getattr(kind, "__dataclass_params__", None), "order", False))
+
+
+def has_generated_equality(kind: Any) -> bool:
+    """Return whether `==` compares the fields that are `in_equality`: the library wrote it for these very fields."""
+    owner = next(base for base in kind.__mro__ if "__eq__" in vars(base))
+    if is_attrs_class(kind):
+        return is_written_by_attrs(kind.__eq__) and vars(owner).get("__attrs_attrs__") is kind.__attrs_attrs__
+    is_generated = getattr(getattr(kind.__eq__, "__code__", None), "co_qualname", "").startswith("__create_fn__")
+    return is_generated and vars(owner).get("__dataclass_fields__") is getattr(kind, "__dataclass_fields__", ())

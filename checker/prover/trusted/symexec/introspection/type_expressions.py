@@ -1,0 +1,59 @@
+"""Checks the type expressions that Python evaluates in a step: `set[int]()`, and annotations of local functions.
+
+Their values do not matter, but evaluating them must run no code of the model and raise nothing (see `implicit_calls`).
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import inspect
+from collections.abc import Collection
+from contextlib import suppress
+from types import ModuleType, NoneType
+from typing import Any
+
+from ..errors import Unsupported
+
+_TYPE_SYNTAX = ast.Name | ast.Attribute | ast.Subscript | ast.BinOp | ast.Tuple | ast.List | ast.Constant
+_LIBRARIES = ("typing", "typing_extensions", "types", "abc", "enum", "numpy")
+"""The modules whose objects and metaclasses may occur in a type."""
+
+
+def require_plain_type(node: ast.expr, names: dict[str, Any], local_names: Collection[str]) -> None:
+    """Raise Unsupported unless the expression only combines types that have global `names`, without an error."""
+    with suppress(Exception):
+        # Inner parts come first, so an operation is tried only if its operands have no code of the model.
+        parts = [part for part in reversed(list(ast.walk(node))) if isinstance(part, ast.expr)]
+        if all(_is_plain_part(part, names, local_names) for part in parts):
+            return
+    raise Unsupported(f"the type `{ast.unparse(node)[:60]}` cannot be evaluated", "correct it, or leave it out")
+
+
+def _is_plain_part(node: ast.expr, names: dict[str, Any], local_names: Collection[str]) -> bool:
+    if not isinstance(node, _TYPE_SYNTAX) or (isinstance(node, ast.Name) and node.id in local_names):
+        return False
+    if isinstance(node, ast.Attribute):  # a descriptor or a module's `__getattr__` must not run
+        return _is_type(inspect.getattr_static(_evaluate(node.value, names), node.attr))
+    return _is_type(_evaluate(node, names))
+
+
+def _evaluate(node: ast.expr, names: dict[str, Any]) -> Any:
+    return eval(ast.unparse(node), {"__builtins__": builtins}, names)
+
+
+def _is_type(value: Any) -> bool:
+    """Return whether the value may be a part of a type: subscripting it, or `|`, runs no code of the model."""
+    kind = type(value)
+    if kind in (tuple, list):
+        return all(map(_is_type, value))
+    if isinstance(value, type):
+        getter = getattr(inspect.getattr_static(value, "__class_getitem__", None), "__func__", None)
+        if inspect.isfunction(getter) and not _is_of_library(getter):
+            return False
+    is_function = kind is type(len) or kind is type(_is_type)  # as in `f: callable`
+    return kind in (type, ModuleType, NoneType, type(...), str, int, bool) or is_function or _is_of_library(kind)
+
+
+def _is_of_library(definition: Any) -> bool:
+    return str(definition.__module__).partition(".")[0] in _LIBRARIES

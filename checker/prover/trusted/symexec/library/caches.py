@@ -1,0 +1,114 @@
+"""Calls of functions under `functools.cache` or `lru_cache`. The evaluator ignores the cache, and runs the function.
+
+That is exact under three conditions, which this module checks:
+
+- The cache holds no stale result, as it does after a global has changed that the function reads.
+- The cache cannot take one argument for another. It finds the result of `f(True)` when asked for `f(1)`; such values
+  are *confusable*.
+- No caller changes a result, which all callers share.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import fields
+from types import BuiltinFunctionType, FunctionType
+from typing import TYPE_CHECKING, Any
+
+from precede.checker.core.identity import is_identical
+from precede.models import Model
+from .. import values as sym
+from ..context import Translation
+from ..errors import Unsupported
+from ..introspection.classes import is_generated
+from ..values import SymTuple, Value, components, tuple_of
+from ..values.constants import to_symbolic
+from ..values.heap import as_constant
+from ..values.preconditions import are_confusable, has_generated_hash, mutable_depth, require_hashable
+from ..values.scopes import OneShotIterator
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def call_cached(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Call a function under `functools.cache`. All its callers share the result, so it may not be changed."""
+    _require_cacheable(evaluator.translation, function, sym.tuple_of(*args, *keywords.values()))
+    result = evaluator.call(function.__wrapped__, args, keywords)
+    if any(isinstance(part, OneShotIterator) for part in components(result)):
+        raise Unsupported("an iterator is cached", "return a tuple")
+    return as_constant(result)
+
+
+def _require_cacheable(translation: Translation, function: Any, arguments: SymTuple) -> None:
+    """Raise Unsupported unless a cached function returns for these arguments what it would return without its cache."""
+    for argument in arguments.items:
+        if not isinstance(argument, FunctionType | BuiltinFunctionType | Model):
+            require_hashable(argument)
+    if function not in translation.checked_caches:
+        _require_cache_up_to_date(translation, function)
+        translation.checked_caches.add(function)
+    key = _record_key(translation, function, arguments)
+    if any(are_confusable(key, other) for other in list(translation.cache_arguments[function].values())):
+        raise Unsupported(f"the cache of {function.__name__} may confuse equal values of two types", "remove the cache")
+
+
+def _record_key(translation: Translation, function: Any, arguments: SymTuple) -> SymTuple:
+    """Record and return the arguments as the cache compares them."""
+    key = tuple_of(*(_fields_of(x) if isinstance(x, Model) else x for x in arguments.items))
+    signature = tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(key))
+    translation.cache_arguments.setdefault(function, {})[signature] = key
+    return key
+
+
+def _fields_of(model: Model) -> SymTuple:
+    """Return a model as a cache compares it: by its fields. Raises Unsupported if `==` ignores an attribute."""
+    owner: Any = next(base for base in type(model).__mro__ if "__eq__" in vars(base))
+    compared = [field.name for field in fields(owner) if field.compare] if is_generated(owner, "__eq__") else None
+    if compared is None or not vars(model).keys() <= set(compared):
+        raise Unsupported("a cache may ignore an attribute of the model", "remove the cache")
+    values = tuple(_symbolic_or_none(getattr(model, name)) for name in compared)
+    if not has_generated_hash(type(model)) or any(map(mutable_depth, values)):
+        raise Unsupported("a cache hashes the model, which may fail or run its own code", "remove the cache")
+    return SymTuple(type(model), values)
+
+
+def _symbolic_or_none(value: Any) -> Value:
+    with suppress(Unsupported):  # translated code cannot read such a value
+        return _fields_of(value) if isinstance(value, Model) else to_symbolic(value)
+    return None
+
+
+def _require_cache_up_to_date(translation: Translation, function: Any) -> None:
+    """Raise Unsupported if the cache holds a result that was changed, or computed with other globals or other code."""
+    samples = {}
+    for args, keywords in _cached_calls(function):
+        try:
+            is_current = is_identical(function(*args, **keywords), function.__wrapped__(*args, **keywords))
+        except Exception:
+            is_current = False
+        if not is_current:
+            what = f"the cache of {function.__name__} holds a result that its code does not return"
+            raise Unsupported(what, "remove the cache")
+        values = (*args, *keywords.values())
+        samples[tuple(map(type, values))] = values
+    for values in samples.values():
+        _record_key(translation, function, tuple_of(*map(_symbolic_or_none, values)))
+
+
+def _cached_calls(function: Any) -> Iterator[tuple[tuple[Any, ...], dict[str, Any]]]:
+    """Yield the arguments of each entry of the cache.
+
+    A key is a lone int or str, or else a tuple: the positional arguments; if there are keywords, a bare `object` and
+    each name with its value; and if the cache is `typed`, the type of each argument.
+    """
+    parts_per_value = 2 if function.cache_parameters()["typed"] else 1
+    # A cache offers no access to its keys, but the garbage collector shows its dict.
+    tables = [x for x in gc.get_referents(function) if type(x) is dict and x is not vars(function)]
+    for key in [key if type(key) is tuple else (key,) for table in tables for key in list(table)]:
+        positional = next((i for i, x in enumerate(key) if type(x) is object), len(key) // parts_per_value)
+        keywords = (len(key) - positional * parts_per_value) // (parts_per_value + 1)  # each has its name too
+        named = key[positional + 1 : positional + 1 + 2 * keywords]
+        yield key[:positional], dict(zip(named[::2], named[1::2], strict=True))

@@ -1,0 +1,103 @@
+"""The functions of `heapq`. (The module `values.heap` is about something else: the identity of objects.)
+
+A heap is a list of unknown order with the flag `is_heap`, which any other change of the list clears. Only its first
+item is known. The *priority* of an item consists of the numbers with which it begins.
+
+    heappush(Q, (t, packet))    the items of Q, and one more
+    Q[0]                        the item with the least priority; proof obligation: no two priorities are equal
+    heappop(Q)                  that item, and Q keeps the items with another priority
+"""
+
+from __future__ import annotations
+
+import ast
+import heapq
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from ...smt import terms as smt
+from .. import values as sym
+from ..errors import Unsupported
+from ..operations.collection_methods import contents_after
+from ..operations.iteration import map_items
+from ..operations.objects import set_contents
+from ..operations.sorting import find_best_item, sort_keys
+from ..rewrite_advice import BUFFER_LOOP, unsupported_call
+from ..values import SymCollection, Value
+from ..values.item_order import leading_numbers
+from ..values.preconditions import order_key
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+NO_TIES = "the entries of a heap differ in the numbers with which they begin"
+
+
+def call_heapq(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Execute a call of `heapify`, `heappush` or `heappop`."""
+    match args if not keywords else None:
+        case [items] if function is heapq.heapify:
+            if not sym.is_a(items, list):
+                raise Unsupported(f"heapify is applied to {sym.describe(items)}", "apply it to a list")
+            return _store_heap(evaluator, items, items)
+        case [items, item] if function is heapq.heappush:
+            return _store_heap(evaluator, items, contents_after(evaluator, _require_heap(items), "append", [item]))
+        case [items] if function is heapq.heappop:
+            least = evaluator.item(_require_heap(items), smt.ZERO)
+            rest = sym.drop_branches(items, lambda item: sym.equal(_priority(item), _priority(least)))
+            set_contents(evaluator, items, SymCollection(list, rest, is_heap=True))
+            return least
+    raise unsupported_call(function)
+
+
+def _store_heap(evaluator: Evaluator, target: Value, items: Value) -> None:
+    heap = SymCollection(list, sym.unordered_branches(items), is_heap=True)
+    sort_keys(evaluator, heap, None)
+    set_contents(evaluator, target, heap)
+
+
+def least_item(evaluator: Evaluator, value: SymCollection) -> Value:
+    """Evaluate `value[0]` for a heap."""
+    evaluator.raise_unless(sym.to_bool(value), IndexError)
+    evaluator.require(sym.to_bool(value), "there is a first item")
+    ties = map_items(evaluator, value, lambda item: sym.has_several(_same_priority(value, item)))
+    evaluator.require(smt.not_(sym.any_item(ties, sym.to_bool)), NO_TIES)
+    if evaluator.choices is None or evaluator.depth:
+        keyed = map_items(evaluator, value, lambda item: sym.tuple_of(_priority(item), item))
+        with evaluator.assuming(sym.to_bool(value)):
+            return sym.value_of(find_best_item(evaluator, "min", keyed, _first))
+    # The least item of each branch is chosen by the solver, and these are compared.
+    (has, least), *others = (evaluator.choices.least(b, partial(_comes_before, evaluator)) for b in sym.branches(value))
+    for is_there, other in others:
+        least = sym.merge(smt.and_(is_there, smt.implies(has, _comes_before(evaluator, other, least))), other, least)
+        has = smt.or_(has, is_there)
+    return least
+
+
+def _same_priority(heap: SymCollection, item: Value) -> tuple[sym.Branch, ...]:
+    return sym.filter_branches(heap, lambda other: sym.equal(_priority(other), _priority(item)))
+
+
+def _comes_before(evaluator: Evaluator, a: Value, b: Value) -> smt.Term:
+    return evaluator.compare(ast.Lt, _priority(a), _priority(b))
+
+
+def _first(pair: Value) -> Value:
+    """Return the first item of a pair, as code that the evaluator can execute."""
+    return pair[0]
+
+
+def _priority(item: Value) -> Value:
+    """Return the numbers that Python compares first."""
+    if not (numbers := leading_numbers(order_key(item))):
+        raise Unsupported(f"a heap holds {sym.describe(item)}, which begins with no number", "push (number, ..., item)")
+    return sym.tuple_of(*numbers)
+
+
+def _require_heap(items: Value) -> Value:
+    if not sym.is_a(items, list) or (any(sym.branches(items)) and not getattr(items, "is_heap", False)):
+        what = f"heapq is applied to {sym.describe(items)} that may not be a heap"
+        raise Unsupported(what, f"change it only with heappush and heappop; or, if it is a buffer, {BUFFER_LOOP}")
+    return replace(items)

@@ -1,0 +1,148 @@
+"""Intrinsics: functions of the evaluator that only rewritten code calls, never a model itself.
+
+The package `rewriting` changes syntax trees, and knows no values. Where a rewriting is exact only for certain values,
+it inserts the call of an intrinsic, which raises Unsupported for the others:
+
+    for i, p in enumerate(Q):     enter_queue(Q, ...)     # Q must be a list or a deque
+        if ready(p):              snapshot = list(Q)
+            del Q[i]              for p in snapshot:
+                                      if ready(p):
+                                          remove_indexed(Q, snapshot, p)    # Q must still equal the snapshot
+
+The arguments are symbolic values, so a flag such as `is_rotated` is the term TRUE or FALSE.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from .. import hypotheses
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names
+from ..operations.iteration import iterate
+from ..operations.objects import set_contents
+from ..rewrite_advice import BUFFER_LOOP, RECURSION_ADVICE
+from ..values import SymCollection, Value
+from ..values.heap import find_ancestors, find_sites
+from ..values.scopes import BoundMethod
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def require_builtins(evaluator: Evaluator, *names: str) -> None:
+    """Raise Unsupported if the model has given one of these names another meaning."""
+    for name in names:
+        if not evaluator.scope.is_builtin(name):
+            raise Unsupported(f"the model redefines {name}", "give your own function another name")
+
+
+def require_current_function(evaluator: Evaluator, callee: Value, is_method: Value) -> None:
+    """Raise Unsupported unless a recursive call reaches the function that is running, and not an override."""
+    is_bound = isinstance(callee, BoundMethod)
+    function = callee.function if is_bound else callee
+    is_same = function is evaluator.scope.function and not evaluator.scope.outer
+    if not is_same or is_bound != (is_method is smt.TRUE):
+        raise Unsupported("a recursive call may reach another function", RECURSION_ADVICE)
+    evaluator.translation.hypotheses.add(
+        hypotheses.SHALLOW_RECURSION
+    )  # the loop that replaces the recursion has no limit
+
+
+def enter_queue(evaluator: Evaluator, queue: Value, kind: type | None, is_rotated: Value) -> None:
+    """Check the class of a queue. Forget its order if the loop may leave it rotated."""
+    if not sym.is_a(queue, *([kind] if kind else [list, deque])) or getattr(queue, "is_heap", False):
+        raise Unsupported(f"{sym.describe(queue)} is searched as a queue", BUFFER_LOOP)
+    if is_rotated is smt.TRUE:
+        set_contents(evaluator, queue, SymCollection(queue.kind, sym.unordered_branches(queue)))
+
+
+def hide_queue(evaluator: Evaluator, queue: Value, is_read_only: Value) -> None:
+    """Forbid any use of the queue, and perhaps any change of an object, until `show_queue`."""
+    heap = evaluator.heap
+    heap.hidden = frozenset(slot for one in sym.origins_of(queue) for slot in one.site.initial)
+    if is_read_only is smt.TRUE:
+        evaluator.barrier_before_queue = heap.barrier, heap.barrier_reason
+        heap.barrier, heap.barrier_reason = heap.count, "although the loop does not start its count again"
+
+
+def show_queue(evaluator: Evaluator) -> None:
+    """Undo `hide_queue`."""
+    evaluator.heap.hidden = frozenset()
+    if evaluator.barrier_before_queue:
+        evaluator.heap.barrier, evaluator.heap.barrier_reason = evaluator.barrier_before_queue
+        evaluator.barrier_before_queue = None
+
+
+def read_indexed(evaluator: Evaluator, queue: Value, snapshot: Value, entry: Value) -> Value:
+    """Evaluate `queue[i]`, where i was the index of the entry when the queue had the contents of `snapshot`."""
+    _require_unchanged(snapshot, iterate(evaluator, queue, list))
+    return entry
+
+
+def remove_indexed(evaluator: Evaluator, queue: Value, snapshot: Value, entry: Value) -> None:
+    """Execute `del queue[i]`."""
+    evaluator.call_method(queue, "remove", [read_indexed(evaluator, queue, snapshot, entry)], {})
+
+
+def pop_indexed(evaluator: Evaluator, queue: Value, snapshot: Value, entry: Value) -> Value:
+    """Evaluate `queue.pop(i)`."""
+    if not sym.is_a(queue, list):
+        raise Unsupported("pop of a deque gets an index", "use a list")
+    remove_indexed(evaluator, queue, snapshot, entry)
+    return entry
+
+
+def _require_unchanged(before: Value, after: Value) -> None:
+    """Raise Unsupported unless a list still has the same contents."""
+    if before != after:
+        raise Unsupported("the list changes before an item is deleted by its index", "write buffer.remove(item)")
+
+
+def hide_field(evaluator: Evaluator, owner: Value, name: str, is_hidden: Value) -> None:
+    """Forbid or allow the use of a record's field.
+
+    A loop that `while_rewriting` has changed gives the field other values than Python does, so its body must not
+    see it.
+    """
+    origins = sym.origins_of(owner)
+    if len(origins) != 1 or name not in field_names(owner.kind) or not origins[0].site.record:
+        raise Unsupported("the loop makes its buffer anew", "remove each entry from the buffer where you handle it")
+    slot = [*origins[0].site.initial][field_names(owner.kind).index(name)]
+    evaluator.heap.write_only = (
+        evaluator.heap.write_only | {slot} if is_hidden is smt.TRUE else evaluator.heap.write_only - {slot}
+    )
+
+
+def require_one_name(evaluator: Evaluator, value: Value) -> None:
+    """Raise Unsupported if several variables of the current function may refer to this object."""
+    heap, own = evaluator.heap, find_ancestors(value)
+    variables = [evaluator.resolve(x) for name, x in evaluator.scope.variables.items() if name not in heap.sites]
+    if sum(any(not own.isdisjoint(site.ancestors) for site in find_sites(x)) for x in variables) > 1:
+        raise Unsupported("a set has two names, and loses its items after the loop", "remove each item in the loop")
+
+
+def keep_in_error(evaluator: Evaluator, *args: Value) -> None:
+    """Stand for the creation of an exception with these arguments. A handler can do no more than format them."""
+    evaluator.heap.error_arguments += args
+    evaluator.format_values(list(args))
+
+
+INTRINSICS: dict[str, Callable[..., Value]] = {
+    "require_builtins": require_builtins,
+    "require_current_function": require_current_function,
+    "require_one_name": require_one_name,
+    "enter_queue": enter_queue,
+    "hide_queue": hide_queue,
+    "show_queue": show_queue,
+    "hide_field": hide_field,
+    "read_indexed": read_indexed,
+    "remove_indexed": remove_indexed,
+    "pop_indexed": pop_indexed,
+    "keep_in_error": keep_in_error,
+}
+"""The function for the name of each `Intrinsic`."""

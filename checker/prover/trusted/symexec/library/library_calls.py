@@ -1,0 +1,116 @@
+"""Chooses the handler for a call of anything that is not a Python function of the model.
+
+Most such functions have a row in `builtin_table`, and those of NumPy in `numpy_functions`. The others are recognised
+here, because they form families or change objects:
+
+    State(clock, log)            the class of a record, that is, of an object with fixed fields
+    set.union(a, b)              a method that is called through its class
+    heapq.heappush(queue, x)     a function that changes its argument
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import gc
+import heapq
+import logging
+import operator
+import sys
+from collections.abc import Iterable
+from types import GenericAlias, MethodDescriptorType, SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import CACHED_FUNCTION, field_names, is_dict_record, is_record
+from ..introspection.declared_fields import is_attrs_class
+from ..operations.records import construct_record, make_keyed_record, replace_declared_fields
+from ..operations.sorting import MISSING
+from ..values import SymTuple, Value
+from ..values.scopes import OneShotIterator
+from .builtin_table import BUILTINS, call_builtin
+from .caches import call_cached
+from .heap_queues import call_heapq
+from .numpy_functions import NUMPY_FUNCTIONS, call_numpy, is_numpy_function, require_no_numpy_booleans
+from .printing import LOGGING_METHODS, call_logging
+from .reflection import call_getter
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+_HEAPQ_FUNCTIONS = (heapq.heapify, heapq.heappush, heapq.heappop)
+
+
+def call_library(evaluator: Evaluator, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Evaluate `function(*args, **keywords)` for a library function or a class. Raises Unsupported."""
+    require_no_numpy_booleans(evaluator, function, args, keywords)
+    if is_numpy_function(function):
+        return call_numpy(evaluator, function, args, keywords)
+    if _is_among(function, _HEAPQ_FUNCTIONS):
+        return call_heapq(evaluator, function, args, keywords)
+    if _is_among(function, _logging_functions()):
+        return call_logging(evaluator, function, args, keywords)
+    if type(function) is GenericAlias:  # as in `set[int]()`
+        return evaluator.call(function.__origin__, args, keywords)
+    if _is_typed_dict(function):
+        return evaluator.call(dict, args, keywords)
+    if is_record(function):
+        return construct_record(evaluator, function, args, keywords)
+    if function in (dict, SimpleNamespace) and keywords and not args:
+        return make_keyed_record(keywords, function)
+    if function is dict and len(args) == 1 and isinstance(args[0], SymTuple) and is_dict_record(args[0].kind):
+        return make_keyed_record(dict(zip(field_names(args[0].kind), args[0].items, strict=True)) | keywords)
+    if type(function) is MethodDescriptorType and args and sym.is_a(args[0], function.__objclass__):
+        receiver, *others = args  # as in `set.union(a, b)`
+        if getattr(receiver, "default", None):
+            raise Unsupported(f"a method of dict is applied to {sym.describe(receiver)}", "call its own method")
+        return evaluator.call_method(receiver, function.__name__, others, keywords)
+    if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:
+        return call_getter(evaluator, function, args[0])
+    # `functools.wraps` may redirect `__wrapped__` to a function that the cache does not call.
+    if type(function) is CACHED_FUNCTION and function.__wrapped__ in gc.get_referents(function):
+        return call_cached(evaluator, function, args, keywords)
+    if _is_among(function, _replace_functions()):
+        _require_own_library(function, args)
+        return replace_declared_fields(evaluator, *args, **keywords)
+    if function is next and len(args) == 1 and isinstance(args[0], OneShotIterator) and not args[0].spent:
+        evaluator.raise_unless(sym.to_bool(args[0].items), StopIteration)
+    return call_builtin(evaluator, function, args, keywords)
+
+
+def is_translated(function: Any) -> bool:
+    """Return whether some calls of this library function are translated."""
+    of_numpy = (vars(np)[name] for name in NUMPY_FUNCTIONS)
+    known = (*BUILTINS, *of_numpy, *_HEAPQ_FUNCTIONS, *_logging_functions(), *_replace_functions(), SimpleNamespace)
+    return _is_typed_dict(function) or _is_among(function, known)
+
+
+def _is_among(function: Any, known: Iterable[Any]) -> bool:
+    """Test by identity, because the called value may be unhashable or have an `__eq__` of the user."""
+    return any(function is one for one in known)
+
+
+def _logging_functions() -> list[Any]:
+    return [getattr(logging, name) for name in ("getLogger", *LOGGING_METHODS)]
+
+
+def _replace_functions() -> list[Any]:
+    """Return `dataclasses.replace`, and `attrs.evolve` if the model has imported attrs."""
+    return [dataclasses.replace, getattr(sys.modules.get("attr"), "evolve", MISSING)]
+
+
+def _require_own_library(function: Any, args: list[Value]) -> None:
+    """Refuse `dataclasses.replace` for an attrs class, and `attrs.evolve` for anything else."""
+    is_attrs = bool(args) and is_attrs_class(getattr(args[0], "kind", None))
+    if is_attrs == (function is dataclasses.replace):
+        name = "dataclasses.replace" if function is dataclasses.replace else "attrs.evolve"
+        what = f"{name} is applied to {sym.describe(next(iter(args), None))}"
+        raise Unsupported(what, "use dataclasses.replace for a dataclass, and attrs.evolve for an attrs class")
+
+
+def _is_typed_dict(function: Any) -> bool:
+    """Return whether this is a TypedDict, of `typing` or `typing_extensions`. Its metaclass creates plain dicts."""
+    return vars(type(function)).get("__call__") is dict

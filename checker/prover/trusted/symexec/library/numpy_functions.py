@@ -1,0 +1,201 @@
+"""The functions of NumPy: a table from their names to their handlers, and the handlers.
+
+An array has one number for each process, or one such row (see `operations.array_values`):
+
+    np.zeros(n, dtype=np.int64)    the array whose item for process p is 0
+    np.maximum(V, W)               the array whose item for process p is max(V(p), W(p))
+    np.all(V <= W)                 the formula `forall p: V(p) <= W(p)`
+
+A handler gets the evaluator and the arguments of the call. Its signature says which calls are understood.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import hypotheses
+from .. import values as sym
+from ..errors import Unsupported
+from ..operations.array_values import (
+    array_dimensions,
+    array_indexes,
+    as_array,
+    cast_item,
+    elementwise,
+    item_sort,
+    map_array,
+    new_array,
+    require_no_boolean,
+    sort_of_dtype,
+)
+from ..operations.arrays import REDUCTIONS, apply_ufunc, compare_arrays, select_items, transpose_array
+from ..operations.iteration import iterate, map_items
+from ..operations.operators import binary_handler, comparison_handler
+from ..operations.records import bind_arguments
+from ..rewrite_advice import unsupported_call
+from ..values import Value, is_array
+from ..values.item_order import flatten
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def _full(evaluator: Evaluator, shape: Value, fill_value: Value, dtype: Value = None) -> Value:
+    found: Value = cast_item(fill_value, sort_of_dtype(dtype) if dtype else item_sort(fill_value))
+    for size in reversed(shape.items) if sym.is_sequence(shape) else (shape,):
+        found = replace(evaluator.binary(ast.Mult, sym.tuple_of(found), size), kind=np.ndarray)
+    return _require_array(found)
+
+
+def _identity(evaluator: Evaluator, size: Value, /, *, dtype: Value = None) -> Value:
+    sort = sort_of_dtype(dtype or float)
+    indexes = array_indexes(_full(evaluator, size, smt.ZERO))
+    return map_array(indexes, lambda i: map_array(array_indexes(indexes), lambda j: cast_item(smt.eq(i, j), sort)))
+
+
+def _as_typed_array(evaluator: Evaluator, source: Value, /, dtype: Value = None) -> Value:
+    """Evaluate `np.asarray(source)`, which is the source itself if that is an array of this type."""
+    is_fit = is_array(source) and (not dtype or sort_of_dtype(dtype) == item_sort(source))
+    return source if is_fit else new_array(evaluator, source, dtype)
+
+
+def _where(evaluator: Evaluator, test: Value, a: Value, b: Value, /) -> Value:
+    return _require_array(elementwise(evaluator, _choose, *map(partial(as_array, evaluator), (test, a, b))))
+
+
+def _choose(test: Term, a: Term, b: Term) -> Term:
+    return smt.ite(sym.to_bool(test), *((a, b) if a.sort == b.sort else map(sym.to_int, (a, b))))
+
+
+def _are_equal(evaluator: Evaluator, a: Value, b: Value, /) -> Value:
+    a, b = as_array(evaluator, a), as_array(evaluator, b)
+    if array_dimensions(a) != array_dimensions(b):
+        return smt.FALSE
+    return _reduce_array(evaluator, "all", compare_arrays(evaluator, ast.Eq, a, b))
+
+
+def _reduce_array(evaluator: Evaluator, name: str, array: Value, /, axis: Value = None) -> Value:
+    """Evaluate `np.all`, `np.any`, `np.sum`, `np.max` or `np.min`."""
+    array = as_array(evaluator, array)
+    if axis is not None and array_dimensions(array) == 2 and axis in (smt.ZERO, smt.ONE):
+        rows = array if axis is smt.ONE else transpose_array(evaluator, array)
+        return replace(rows, branches=map_items(evaluator, rows, partial(_reduce_array, evaluator, name)).branches)
+    if axis is not None:
+        raise Unsupported(f"{name} gets an axis other than 0 or 1 of a matrix", "leave out `axis`")
+    items = sym.tuple_of(array) if isinstance(array, Term) else iterate(evaluator, array)
+    for _ in range(array_dimensions(array) - 1):
+        items = flatten(items)
+    return evaluator.call({"all": all, "any": any, "sum": sum, "max": max, "min": min}[name], [items], {})
+
+
+def _delete(evaluator: Evaluator, array: Value, index: Value, /) -> Value:
+    """Evaluate `np.delete(array, index)` for one index."""
+    if array_dimensions(array := as_array(evaluator, array)) != 1 or not isinstance(index, Term):
+        raise Unsupported("numpy.delete gets a matrix, or several indexes", "select the items with a mask")
+    position = evaluator.item(indexes := array_indexes(array), index)
+    return select_items(evaluator, array, map_array(indexes, lambda i: smt.not_(smt.eq(i, position))))
+
+
+def _require_array(result: Value) -> Value:
+    """Refuse a result without dimensions: unlike a number, such an array is changed in place by `+=`."""
+    if not is_array(result):
+        raise Unsupported("NumPy makes an array of a single number", "write the number, or `a if test else b`")
+    return result
+
+
+def _ufunc(operation: Callable[[Evaluator, Value, Value], Value]) -> Callable[..., Value]:
+    """Return the handler that applies an operation on two numbers to two arrays, item by item."""
+
+    def handler(evaluator: Evaluator, a: Value, b: Value, /, out: Value = None) -> Value:
+        return apply_ufunc(evaluator, partial(operation, evaluator), a, b, out)
+
+    return handler
+
+
+def _reduction(name: str) -> Callable[..., Value]:
+    """Return the handler of `np.all`, `np.any`, `np.sum`, `np.max` or `np.min`."""
+    return lambda evaluator, array, /, axis=None: _reduce_array(evaluator, name, array, axis)
+
+
+def _maximum(evaluator: Evaluator, a: Value, b: Value) -> Value:
+    return evaluator.min_or_max("max", a, b)
+
+
+def _minimum(evaluator: Evaluator, a: Value, b: Value) -> Value:
+    return evaluator.min_or_max("min", a, b)
+
+
+def _zeros_like(evaluator: Evaluator, a: Value, /) -> Value:
+    return _require_array(map_array(as_array(evaluator, a), lambda x: cast_item(smt.ZERO, x.sort)))
+
+
+def _count_nonzero(evaluator: Evaluator, a: Value, /) -> Value:
+    return _reduce_array(evaluator, "sum", map_array(as_array(evaluator, a), sym.to_bool))
+
+
+NUMPY_FUNCTIONS: dict[str, Callable[..., Value]] = {
+    "maximum": _ufunc(_maximum),
+    "minimum": _ufunc(_minimum),
+    "add": _ufunc(binary_handler(ast.Add)),
+    "subtract": _ufunc(binary_handler(ast.Sub)),
+    "less": _ufunc(comparison_handler(ast.Lt)),
+    "less_equal": _ufunc(comparison_handler(ast.LtE)),
+    "greater": _ufunc(comparison_handler(ast.Gt)),
+    "greater_equal": _ufunc(comparison_handler(ast.GtE)),
+    "equal": _ufunc(comparison_handler(ast.Eq)),
+    "not_equal": _ufunc(comparison_handler(ast.NotEq)),
+    **{name: _reduction(name) for name in REDUCTIONS},
+    "zeros": lambda evaluator, shape, dtype=None: _full(evaluator, shape, smt.ZERO, dtype or float),
+    "ones": lambda evaluator, shape, dtype=None: _full(evaluator, shape, smt.ONE, dtype or float),
+    "full": _full,
+    "zeros_like": _zeros_like,
+    "arange": lambda evaluator, *ends: as_array(evaluator, evaluator.call(range, list(ends), {})),
+    "eye": _identity,
+    "identity": _identity,
+    "array": new_array,
+    "copy": lambda evaluator, a, /: new_array(evaluator, a),
+    "asarray": _as_typed_array,
+    "int64": lambda evaluator, x, /: sym.to_int(x),
+    "where": _where,
+    "delete": _delete,
+    "array_equal": _are_equal,
+    "count_nonzero": _count_nonzero,
+}
+
+
+def is_numpy_function(function: Value) -> bool:
+    """Return whether this is a function or a class that the package `numpy` offers, translated or not."""
+    name = getattr(function, "__name__", "") if callable(function) else ""
+    return name in vars(np) and vars(np)[name] is function
+
+
+def call_numpy(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Evaluate a call of a function of NumPy. From now on, any number of the model may be one of NumPy's."""
+    evaluator.translation.look_alikes.add(np.integer)
+    evaluator.translation.hypotheses.add(hypotheses.NO_OVERFLOW)
+    if function.__name__ not in NUMPY_FUNCTIONS:
+        raise unsupported_call(function)
+    handler = partial(NUMPY_FUNCTIONS[function.__name__], evaluator)
+    bind_arguments(handler, f"numpy.{function.__name__}", args, keywords)
+    return handler(*args, **keywords)
+
+
+def require_no_numpy_booleans(
+    evaluator: Evaluator, function: Value, args: list[Value], keywords: dict[str, Value]
+) -> None:
+    """Refuse the calls of built-in functions in which a Boolean of NumPy does not behave as 0 or 1."""
+    if function is abs and args:
+        require_no_boolean(evaluator, args[0], "the argument of abs")
+    if function is range or function is enumerate:
+        for number in (*args, *keywords.values()):
+            require_no_boolean(evaluator, number, f"an argument of {function.__name__}")
+    if function is sorted and keywords.get("reverse") not in (smt.TRUE, smt.FALSE):
+        require_no_boolean(evaluator, keywords.get("reverse"), "the option reverse")

@@ -1,0 +1,81 @@
+"""`print` and the module `logging`. Their output is no part of a run, so a call has no formula.
+
+    log.debug("holding %s", packet)    # nothing, once it is shown that formatting `packet` changes and raises nothing
+
+The arguments are executed like any other code, with their effects and their possible errors. All loggers are one
+symbolic value, `LOGGER`. A logger whose handlers have code of the model is refused (see `introspection.log_handlers`).
+"""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING, Any
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import magnitudes
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection import log_handlers
+from ..operations.dicts import is_defaultdict
+from ..operations.implicit_calls import require_within
+from ..rewrite_advice import unsupported_call
+from ..values import Value, components
+from ..values.constants import to_symbolic
+from ..values.preconditions import is_string
+from ..values.scopes import CAUGHT_ERROR, StarArgument
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+LOGGING_METHODS = ("debug", "info", "warning", "error", "exception", "critical", "log")
+LOGGING_KEYWORDS = {"exc_info", "stack_info", "stacklevel"}
+
+
+def print_values(evaluator: Evaluator, *values: Value, sep: Value = "", end: Value = "", flush: Value = None) -> None:
+    """Execute `print`."""
+    if not (is_string(sep) and is_string(end)):
+        raise Unsupported("sep or end of print is no string", "pass strings")
+    log_handlers.require_plain_output()
+    sym.to_int(smt.FALSE if flush is None else flush)
+    evaluator.format_values(list(values))
+
+
+def call_logger_method(evaluator: Evaluator, method: str, args: list[Value], keywords: dict[str, Value]) -> None:
+    """Execute a call such as `log.debug(...)`. Logging itself catches the error of a template that does not fit."""
+    if method == "log":
+        level, *args = args or [None]
+        if not (isinstance(level, Term) and level.sort == smt.INT) or evaluator.translation.uses_arrays:
+            raise Unsupported("the level of a logging call may be no plain int", "call debug, info or warning")
+        require_within(evaluator, level, magnitudes.text_limit())
+    if not args or isinstance(args[0], StarArgument) or keywords.keys() - LOGGING_KEYWORDS:
+        what = f"the logging call {method} lacks its message, or has the keyword `extra`"
+        raise Unsupported(what, 'write log.info("text %s", value)')
+    template, *values = args
+    if (type(template) is not str or "%(" in template) and any(map(_may_change_on_lookup, values)):
+        raise Unsupported("a logging call may look up keys in its argument", 'write log.info("text %s", value)')
+    sym.to_int(keywords.get("stacklevel", smt.ONE))
+    sym.to_bool(keywords.get("stack_info"))
+    error = keywords.get("exc_info", smt.constant(method == "exception"))
+    if not (error is None or error is CAUGHT_ERROR or isinstance(error, Term)):
+        raise Unsupported(f"exc_info is {sym.describe(error)}", "pass True, or the exception")
+    evaluator.format_values(args if error is None or error is smt.FALSE else [*args, CAUGHT_ERROR])
+
+
+def _may_change_on_lookup(value: Value) -> bool:
+    """Return whether a template such as "%(key)s" may add a key to this argument of a logging call."""
+    if isinstance(value, sym.Maybe | StarArgument):
+        return any(map(_may_change_on_lookup, components(value.value if isinstance(value, sym.Maybe) else value.items)))
+    return is_defaultdict(value)
+
+
+def call_logging(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Execute `logging.getLogger(name)`, or a call such as `logging.info(...)`, which goes to the root logger."""
+    if function is not logging.getLogger:
+        name = next(name for name in LOGGING_METHODS if function is getattr(logging, name))
+        return evaluator.call_method(to_symbolic(logging.root), name, args, keywords)
+    if keywords or len(args) > 1 or not all(map(is_string, args)):
+        raise unsupported_call(function)
+    log_handlers.require_plain_named_logger(args[0] if args else "")
+    return sym.LOGGER

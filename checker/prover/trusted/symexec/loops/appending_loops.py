@@ -1,0 +1,221 @@
+"""A loop strategy for a `for` loop over a queue that reads a list to which it appends.
+
+    for m in packet.control:
+        if m not in past:      # the other iterations add other messages, so this test could be made before the loop
+            past.append(m)
+
+The body is executed for an arbitrary item, from the values before the loop, and its *additions* are recorded. It is
+then executed again, with the additions of all earlier items in place. If Z3 shows that it adds the same, then by
+induction every iteration does, and the loop appends all these additions in the order of its items.
+
+Any other loop is left to the evaluator. A `Branch` is a comprehension `item for bound if test`, and a *slot* is a
+hidden variable with the contents of a mutable object (see `values.heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..extension import Extension, Proceed
+from ..introspection.names import assigned_names, walk_scope
+from ..syntax.control_flow import FALLS_THROUGH, Flow, execute_iteration
+from ..syntax.exceptions import Raised
+from ..values import Branch, SymCollection, SymTuple, Value
+from ..values.heap import LOST, find_sites
+from ..values.scopes import Scope
+from .changed_variables import order_error, rebound_names
+from .loop_sources import LoopSource, disturbs_source
+
+Additions = dict[str, list[Branch]]
+"""For each variable or slot, the items that an iteration adds to it."""
+
+
+class _NotIndependent(Exception):
+    """A loop does more than add items that are independent of each other."""
+
+
+@dataclass
+class _Recording:
+    """What one iteration adds to the objects and the variables that are older than it."""
+
+    scope: Scope
+    names: set[str]  # the variables that hold a tuple or a frozenset before the loop, and that its body assigns
+    first_site: int
+    outer_path: Term
+    bound: tuple[Term, ...]
+    additions: Additions = field(default_factory=dict)
+    writers: dict[str, Callable[[Value], None]] = field(default_factory=dict)
+    """For each variable or slot, a function that gives it a new value."""
+
+
+class AppendingLoops(Extension):
+    """The loop strategy that executes a loop over a queue by recording what one iteration adds."""
+
+    def __init__(self) -> None:
+        self._recording: _Recording | None = None
+
+    def on_execute_loop(self, proceed: Proceed[Flow], node: ast.For, items: Value, source: LoopSource) -> Flow:
+        """Execute a loop over a list of messages by its additions, if that is possible."""
+        has_exit = any(isinstance(n, ast.Break | ast.Return) for n in walk_scope(node.body))
+        is_queue = isinstance(items, SymCollection) and items.ordered
+        if is_queue and not (has_exit or self._recording or self.evaluator.depth or self.evaluator.loop_variables):
+            variables, obligations, writes = (
+                dict(self.evaluator.scope.variables),
+                len(self.evaluator.obligations),
+                len(self.evaluator.heap.writes),
+            )
+            try:
+                for branch in sym.branches(items):
+                    self._append_for_all(node, branch)
+                if not disturbs_source(
+                    self.evaluator, node, source, {one.slot for one in self.evaluator.heap.writes[writes:]}
+                ):
+                    return FALLS_THROUGH
+            except (_NotIndependent, Unsupported):
+                pass
+            self.evaluator.scope.variables = variables
+            del self.evaluator.obligations[obligations:], self.evaluator.heap.writes[writes:]
+        before = self._copy_additions()
+        flow = proceed(node, items, source)
+        if not isinstance(items, SymTuple) and self._copy_additions() != before:
+            raise _NotIndependent  # an inner loop is summarised by trial executions, whose additions are not real
+        return flow
+
+    def on_find_raised(
+        self, proceed: Proceed[list[Raised]], statement: ast.stmt, handlers: list[ast.ExceptHandler]
+    ) -> list[Raised]:
+        """Make the trial execution of a statement in a `try`, and undo what it has recorded."""
+        before = self._copy_additions()
+        found = proceed(statement, handlers)
+        if self._recording:
+            self._recording.additions = before
+        return found
+
+    def _copy_additions(self) -> Additions:
+        """Return what the iteration that is being recorded has added so far."""
+        return {name: list(added) for name, added in self._recording.additions.items()} if self._recording else {}
+
+    def _append_for_all(self, node: ast.For, branch: Branch) -> None:
+        """Execute the iterations for one branch of the items: a single item, or a part of a queue."""
+        obligations = len(self.evaluator.obligations)
+        first = self._record_iteration(node, branch, lambda: None)
+        if branch.bound:
+            del self.evaluator.obligations[obligations:]  # those of the second execution cover every iteration
+            names = {x: smt.fresh(x.sort) for x in branch.bound}
+            twin = Branch(tuple(names.values()), smt.TRUE, None, branch.ahead)
+            is_earlier = smt.and_(twin.is_ahead_of(branch), smt.not_(smt.all_equal(twin.bound, branch.bound)))
+
+            def of_earlier_item(added: Branch) -> Branch:
+                test = smt.and_(smt.substitute(added.test, names), is_earlier)
+                return Branch(twin.bound, test, sym.substitute(added.item, names), branch.ahead)
+
+            second = self._record_iteration(node, branch, partial(self._add, first, of_earlier_item))
+            if not branch.ahead or not self._are_same(first.additions, second.additions):
+                raise _NotIndependent
+        self._add(first, lambda added: Branch(branch.bound, added.test, added.item, branch.ahead).freshen())
+        self.evaluator.scope.variables |= {
+            n: order_error(self.evaluator, n) for n in rebound_names(self.evaluator, node) if n not in first.names
+        }
+
+    def _add(self, recording: _Recording, for_items: Callable[[Branch], Branch]) -> None:
+        """Give each variable and slot the additions of an iteration, which `for_items` extends to many items."""
+        for name, added in recording.additions.items():
+            old = self.evaluator.read(name)
+            is_ordered = old.kind not in sym.SETS and (sym.is_ordered(old) or is_ordered_dict(old))
+            if old.kind not in sym.SETS and (len(added) > 1 or not is_ordered):
+                raise _NotIndependent
+            branches = (*sym.branches(old), *map(for_items, added))
+            recording.writers[name](SymCollection(old.kind, branches, ordered=is_ordered))
+
+    def _record_iteration(self, node: ast.For, branch: Branch, prepare: Callable[[], None]) -> _Recording:
+        """Call `prepare`, execute the body for the branch's item, and undo both. Return what the body has added."""
+        scope, heap = self.evaluator.scope, self.evaluator.heap
+        original, writes, rebound = dict(scope.variables), len(heap.writes), rebound_names(self.evaluator, node)
+        targets = assigned_names([node.target])
+        names = {n for n in rebound if n not in targets and sym.is_a(original.get(n), tuple, frozenset)}
+        prepare()
+        scope.variables |= {n: order_error(self.evaluator, n) for n in rebound if n not in names}
+        before = dict(scope.variables)
+        self._recording = recording = _Recording(scope, names, heap.count, self.evaluator.path, branch.bound)
+        try:
+            with self.evaluator.assuming(branch.test, branch.bound):
+                execute_iteration(self.evaluator, node, branch.item)
+        finally:
+            self._recording = None
+        # Nothing else may have changed, but for other names of a changed object, which the real change loses again.
+        lost = {one.slot for one in heap.writes[writes:] if one.how == LOST}
+        changed = {name for name, value in before.items() if scope.variables.get(name) is not value}
+        if changed - recording.additions.keys() - lost - (set(rebound) - names):
+            raise _NotIndependent
+        scope.variables = original
+        del heap.writes[writes:]
+        return recording
+
+    def on_bind(self, proceed: Proceed[None], name: str, value: Value) -> None:
+        """Give a variable a value, and record that if it belongs to a loop that is being recorded."""
+        if (recording := self._recording) and self.evaluator.scope is recording.scope and name in recording.names:
+            self._record(recording, name, value, partial(self.evaluator.bind, name))
+        proceed(name, value)
+
+    def on_write(self, proceed: Proceed[None], target: Value, part: int, value: Value, how: str) -> None:
+        """Change an object, and record that if it is older than an iteration that is being recorded."""
+        recording, origins = self._recording, sym.origins_of(target)
+        if recording and any(one.site and one.site.serial < recording.first_site for one in origins):
+            (test, site, indexes), *others = origins
+            if others or test is not smt.TRUE or indexes != () or part >= len(site.initial):
+                raise _NotIndependent
+            self._record(
+                recording, [*site.initial][part], value, lambda new: self.evaluator.write(target, part, new, how)
+            )
+        proceed(target, part, value, how)
+
+    def _record(self, recording: _Recording, name: str, new: Value, writer: Callable[[Value], None]) -> None:
+        """Record what `new` has more than the variable or slot `name`. Raises _NotIndependent for another change."""
+        old, outer = self.evaluator.read(name), smt.conjuncts(recording.outer_path)
+        is_plain = sym.is_a(old, tuple, list, dict, *sym.SETS) and sym.is_a(new, old.kind)
+        if (
+            not is_plain
+            or getattr(old, "default", None)
+            or find_sites(new)
+            or self.evaluator.loop_variables != recording.bound
+        ):
+            raise _NotIndependent
+        before, after = list(sym.branches(old)), list(sym.branches(new))
+        kept, added = after[: len(before)], after[len(before) :]
+        keeps_order = old.kind in sym.SETS or sym.is_ordered(new)
+        if list(map(_canonical, kept)) != list(map(_canonical, before)) or not keeps_order:
+            raise _NotIndependent
+        if any(one.bound for one in added):
+            raise _NotIndependent
+        path = smt.and_(*(part for part in smt.conjuncts(self.evaluator.path) if part not in outer))
+        recording.additions.setdefault(name, []).extend(one._replace(test=smt.and_(path, one.test)) for one in added)
+        recording.writers[name] = writer
+
+    def _are_same(self, first: Additions, second: Additions) -> bool:
+        """Return whether two executions of an iteration provably add the same items."""
+        if {name: len(added) for name, added in first.items()} != {name: len(added) for name, added in second.items()}:
+            return False
+        pairs = (pair for name in first for pair in zip(first[name], second[name], strict=True))
+        same = (smt.and_(smt.eq(a.test, b.test), smt.implies(a.test, sym.equal(a.item, b.item))) for a, b in pairs)
+        return is_valid(smt.implies(self.evaluator.path, smt.and_(*same)))
+
+
+def _canonical(branch: Branch) -> Branch:
+    """Return the branch with standard names for its variables."""
+    names = {x: smt.variable(f"item{i}", x.sort) for i, x in enumerate(branch.bound)}
+    item = sym.substitute(branch.item, names)
+    return Branch(tuple(names.values()), smt.substitute(branch.test, names), item, branch.ahead)
+
+
+def is_ordered_dict(value: Value) -> bool:
+    """Return whether the value is a plain dict whose order is known, as that of an empty one is."""
+    is_dict = isinstance(value, SymCollection) and value.kind is dict and not value.default
+    return is_dict and (value.ordered or not value.branches)

@@ -1,0 +1,327 @@
+"""Executes a `for` loop of unknown length once, for an arbitrary item, and applies the effect of all its iterations.
+
+    for k, t in entries:
+        out.append(k)          # `out` is an *accumulator*: the loop only adds to it, and never reads it
+        V[k] = max(V[k], t)    # V is *loop-carried*: an iteration may read what an earlier one has left
+
+`summarise_loop` works in two phases:
+
+1. It executes the body with an empty accumulator, and an unknown value for each loop-carried variable. Which variables
+   these are, and their *shapes* (inferred types), shows only when the body runs. So it repeats that in *rounds*, until
+   nothing new appears.
+2. `LoopSummary` derives the effect of all iterations from the last round, and has Z3 confirm that their order is
+   irrelevant. `_apply_summary` gives the variables these final values.
+
+A *slot* is a hidden variable with the contents of a mutable object, and a *site* is where objects are created (see
+`values.heap`). A *cell* defines one SMT function of a value (see `encoding.cells`).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import deque
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, NamedTuple, cast
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..encoding import shapes
+from ..encoding.cells import Cell, to_cells
+from ..encoding.shape_inference import STORABLE_ADVICE, infer_shape, join_shapes
+from ..errors import Unsupported
+from ..introspection.names import assigned_names
+from ..operations.collection_methods import APPENDING_METHODS, make_deque
+from ..operations.iteration import empty_collection, to_set
+from ..operations.objects import RENEWED, SET_ITEM, renew
+from ..operations.sequences import concatenate
+from ..rewrite_advice import BUFFER_LOOP
+from ..syntax.control_flow import FALLS_THROUGH, Flow, execute_iteration, join_jumps
+from ..values import Branch, SymCollection, Value
+from ..values.heap import CONSTANT, COPY_ADVICE, LOST, Sharing, Variables, Write, as_constant, find_sites
+from ..values.item_order import flatten
+from ..values.scopes import YIELDED, Exit
+from .changed_variables import only_grows, order_error, rebound_names
+from .loop_sources import CHANGES_SOURCE, SOURCE_ADVICE, LoopSource, disturbs_source, evaluate_source_again
+from .loop_summary import LoopSummary
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+SEVERAL_COLLECTIONS = "the loop goes through several collections in a row", "write one loop for each, or make a set"
+MAX_ROUNDS = 12
+"""How often a loop body is executed to find all that it changes. Each round finds one more level of nesting."""
+
+
+@dataclass
+class _LoopEffects:
+    """What the iterations are known to change. It grows with each execution of the body, up to a fixed point."""
+
+    written: dict[str, set[str]] = field(default_factory=dict)
+    """The slots that they change, each with the methods that do so."""
+    shapes: dict[str, shapes.Shape | None] = field(default_factory=dict)
+    """The shape of each loop-carried variable or slot; None if it has none, and so cannot be read."""
+    sharing: Sharing = field(default_factory=Sharing)
+
+    def copy(self) -> _LoopEffects:
+        """Return what is known now, to compare with it after another execution of the body."""
+        return _LoopEffects({slot: set(how) for slot, how in self.written.items()}, dict(self.shapes), self.sharing)
+
+
+@dataclass
+class _Loop:
+    """A loop of unknown length that is being summarised, with the evaluator's state before it."""
+
+    node: ast.For
+    items: SymCollection
+    source: LoopSource
+    only_appends: bool  # whether it is one of several branches of a loop, which may only add to accumulators
+    prefix: str  # begins the names of the functions that stand for its variables
+    variables: Variables
+    write_only: set[str]
+    first_obligation: int
+    first_site: int  # objects with this serial number or a higher one are created in the loop
+    first_write: int
+    effects: _LoopEffects = field(default_factory=_LoopEffects)
+
+
+class _Round(NamedTuple):
+    """One execution of a loop body, for an arbitrary item and arbitrary values of the loop-carried variables."""
+
+    iteration: Branch
+    appended: Variables  # the accumulators, with their values before the loop
+    carried: Variables  # the same for the loop-carried variables and slots
+    start: Variables  # the arbitrary values with which the latter begin the iteration
+    after: Variables  # the values of both at its end; an accumulator has just the added items
+    unreadable: Variables  # an error for each changed variable or slot, for the case that it cannot be summarised
+    own_sites: range  # the serial numbers of the objects in `start`
+    sharing: Sharing
+    changes_source: bool
+    falls_through: Term
+    breaks: Term
+    returns: list[Exit]
+
+
+def summarise_loop(
+    evaluator: Evaluator, node: ast.For, items: SymCollection, source: LoopSource, only_appends: bool = False
+) -> Flow:
+    """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables. Accumulators
+    are only added to; the other changed variables and slots are loop-carried, and start with arbitrary values."""
+    if not items.branches:
+        return FALLS_THROUGH
+    heap = evaluator.heap
+    loop = _Loop(
+        node,
+        items,
+        source,
+        only_appends,
+        prefix=f"loop{evaluator.translation.next_serial('loop')} ",
+        variables=dict(evaluator.scope.variables),
+        write_only=set(heap.write_only),
+        first_obligation=len(evaluator.obligations),
+        first_site=heap.count,
+        first_write=len(heap.writes),
+    )
+    for _ in range(MAX_ROUNDS):
+        last_round, is_stable = _execute_round(evaluator, loop)
+        if is_stable:
+            heap.write_only = loop.write_only
+            return _apply_summary(evaluator, loop, last_round)
+    raise Unsupported("a value grows deeper in each iteration of the loop", STORABLE_ADVICE)
+
+
+def _execute_round(evaluator: Evaluator, loop: _Loop) -> tuple[_Round, bool]:
+    """Execute the body afresh, with the effects known so far. Also return whether it has shown no new effect."""
+    scope, heap, effects = evaluator.scope, evaluator.heap, loop.effects
+    del evaluator.obligations[loop.first_obligation :]
+    scope.variables, heap.write_only = dict(loop.variables), set(loop.write_only)
+    appended, carried = _classify(evaluator, loop.node, effects)
+    known = effects.copy()
+    start, unreadable = _enter_iteration(evaluator, loop, appended, carried)
+    own_sites = range(loop.first_site, heap.count)
+    if changes_source := disturbs_source(evaluator, loop.node, loop.source, set(effects.written)):
+        loop.items = evaluate_source_again(evaluator, loop.source)
+    if not isinstance(loop.items, SymCollection) or (loop.only_appends and (carried or changes_source)):
+        raise Unsupported(*((CHANGES_SOURCE, SOURCE_ADVICE) if changes_source else SEVERAL_COLLECTIONS))
+
+    iteration, first_write = _one_branch(loop.items), len(heap.writes)
+    with evaluator.assuming(iteration.test, iteration.bound):
+        flow = execute_iteration(evaluator, loop.node, iteration.item)
+        breaks = smt.or_(*(one.test for one in flow.exits if one.kind is ast.Break))
+        falls_through, returns = join_jumps(evaluator, flow, ast.Break)
+
+    for write in heap.written_since(first_write, loop.first_site):
+        effects.written.setdefault(write.slot, set()).update({write.how} - {RENEWED})
+    after = {n: evaluator.resolve(scope.variables.get(n, unreadable[n])) for n in (*carried, *appended)}
+    effects.shapes |= {n: _widen_shape(effects.shapes[n], after[n]) for n in carried}
+    sharing = effects.sharing.widen({n: after[n] for n in carried}, smt.and_(evaluator.path, iteration.test))
+    effects.sharing = sharing.before(loop.first_site)
+    found = _Round(
+        iteration, appended, carried, start, after, unreadable, own_sites, sharing, changes_source, falls_through,
+        breaks, returns,
+    )  # fmt: skip
+    return found, effects == known
+
+
+def _classify(evaluator: Evaluator, node: ast.For, effects: _LoopEffects) -> tuple[Variables, Variables]:
+    """Return the accumulators and the loop-carried variables and slots, with their values before the loop. A slot
+    is left out if its object is part of another value that is carried."""
+    variables, targets = evaluator.scope.variables, assigned_names([node.target])
+    names = [*rebound_names(evaluator, node), *(slot for slot, how in effects.written.items() if LOST not in how)]
+    first = {n: evaluator.read(n) for n in names if not isinstance(variables.get(n, Unsupported("")), Unsupported)}
+    appended = {n: x for n, x in first.items() if _is_accumulator(evaluator, n, x, node, effects.written.get(n, set()))}
+    carried = {n: x for n, x in first.items() if n not in (*appended, *targets)}
+    effects.shapes |= {n: _widen_shape(None, x) for n, x in carried.items() if n not in effects.shapes}
+    carried = {n: x for n, x in carried.items() if effects.shapes[n]}
+    # The loop gives these values new objects. The slots of the objects that are now inside them are left out.
+    renewed = carried | {n: x for n, x in appended.items() if n not in evaluator.heap.sites}
+    known = Sharing(effects.sharing.ancestors).widen(renewed, smt.FALSE)
+    inside = {n for n in first if n in evaluator.heap.sites and known.covers(evaluator.heap.sites[n])}
+    effects.sharing = effects.sharing.widen({n: x for n, x in renewed.items() if n not in inside}, evaluator.path)
+    appended = {n: x for n, x in appended.items() if n not in inside}
+    carried = {n: x for n, x in carried.items() if n not in inside}
+    return appended, carried
+
+
+def _is_accumulator(evaluator: Evaluator, name: str, value: Value, node: ast.For, methods: set[str]) -> bool:
+    """Return whether the loop only adds to this variable or slot, so that it need not be read."""
+    if (site := evaluator.heap.sites.get(name)) is None:
+        return sym.is_a(value, tuple, list, *sym.SETS) and only_grows(name, node, evaluator.scope)
+    if site.record or _own_indexes(evaluator, name) or not methods <= set(APPENDING_METHODS):
+        return False
+    holders = (n for n, x in evaluator.scope.variables.items() if [one.site for one in sym.origins_of(x)] == [site])
+    is_unread = name in evaluator.heap.write_only or any(only_grows(n, node, evaluator.scope) for n in holders)
+    return sym.is_a(value, list, deque) or (sym.is_a(value, set) and is_unread)
+
+
+def _own_indexes(evaluator: Evaluator, name: str) -> tuple[Term, ...]:
+    """Return the variables that tell the objects of a slot apart, such as the process of a row."""
+    site = evaluator.heap.sites.get(name)
+    return tuple(x for x in site.indexes if x not in evaluator.loop_variables) if site else ()
+
+
+def _enter_iteration(
+    evaluator: Evaluator, loop: _Loop, appended: Variables, carried: Variables
+) -> tuple[Variables, Variables]:
+    """Give the variables their values at the start of an arbitrary iteration; return `start` and `unreadable`."""
+    scope, heap, effects = evaluator.scope, evaluator.heap, loop.effects
+    start = {
+        n: shapes.arbitrary_value(cast(shapes.Shape, effects.shapes[n]), loop.prefix + n, _own_indexes(evaluator, n))
+        for n in carried
+    }
+    unreadable = {n: order_error(evaluator, n) for n in (*rebound_names(evaluator, loop.node), *effects.written)}
+    scope.variables |= unreadable
+    for name, value in start.items():
+        renew(evaluator, name, value, effects.sharing)
+    for name, value in appended.items():
+        scope.variables[name] = (
+            empty_collection(value.kind) if name in heap.sites else as_constant(empty_collection(value.kind))
+        )
+    heap.write_only |= appended.keys() & heap.sites.keys()
+    return start, unreadable
+
+
+def _one_branch(items: SymCollection) -> Branch:
+    if len(items.branches) != 1:
+        raise Unsupported(*SEVERAL_COLLECTIONS)
+    return items.branches[0].freshen()
+
+
+def _widen_shape(known: shapes.Shape | None, value: Value) -> shapes.Shape | None:
+    """Widen a shape to cover the value; return None if no summary can describe such values."""
+    try:
+        found = join_shapes(known, infer_shape(value))
+    except Unsupported:
+        return None
+    return None if shapes.has_queue(found) or shapes.has_optional(found) else found
+
+
+def _apply_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> Flow:
+    """Give the variables their values after all iterations, given the last execution of the body."""
+    scope, at_end = evaluator.scope, evaluator.scope.variables
+    has_break = body.breaks is not smt.FALSE
+    if (has_break and body.appended) or (body.returns and (has_break or YIELDED in body.appended)):
+        advice = f"choose the item with a comprehension, and handle it outside the loop; for a buffer, {BUFFER_LOOP}"
+        raise Unsupported("the result depends on where the loop stops", advice)
+    added = {name: evaluator.read(name) for name in body.appended}
+    for site in find_sites(*added.values()):
+        if site.serial in body.own_sites or (site.serial >= loop.first_site and body.sharing.covers(site)):
+            raise Unsupported("the loop both keeps and collects one object", COPY_ADVICE)
+    summary = _build_summary(evaluator, loop, body)
+    # This also checks that no iteration changes the item of another.
+    test, _ = sym.map_terms(sym.tuple_of(body.iteration.test, body.iteration.item), summary.in_iteration).items
+
+    scope.variables = loop.variables | body.unreadable
+    exits = [_summarise_returns(evaluator, body.returns, test, summary, loop.first_site)] if body.returns else []
+    for name in body.carried:
+        if name in summary.summarised:
+            renew(evaluator, name, sym.map_terms(body.start[name], summary.at_end), body.sharing)
+    for name, old in body.appended.items():
+        if not sym.is_a(added[name], old.kind):
+            raise Unsupported(f"the loop changes the type of {name}", "keep it as it is at first")
+        for slot in (slot for site in find_sites(added[name]) for slot in site.initial):
+            if slot not in loop.variables:  # an object that an iteration has created and collected
+                scope.variables[slot] = sym.map_terms(at_end[slot], summary.in_iteration)
+        each = body.iteration._replace(test=test, item=sym.map_terms(added[name], summary.in_iteration))
+        renew(evaluator, name, _add_items(evaluator, old, flatten(replace(loop.items, branches=(each,)))), body.sharing)
+    writes = (Write(slot, evaluator.path, how) for slot, ways in loop.effects.written.items() for how in ways or [""])
+    evaluator.heap.writes[loop.first_write :] = writes
+    return Flow(smt.not_(smt.or_(*(one.test for one in exits))), exits)
+
+
+def _build_summary(evaluator: Evaluator, loop: _Loop, body: _Round) -> LoopSummary:
+    """Summarise the loop-carried variables, and restate the obligations of the body for every iteration."""
+    effects, prefix = loop.effects, loop.prefix
+    with evaluator.assuming(smt.and_(body.iteration.test, body.falls_through)):
+        last = {n: _to_cells(evaluator, n, body.after[n], effects, prefix) for n in body.carried}
+    first = [cell for n, value in body.carried.items() for cell in _to_cells(evaluator, n, value, effects, prefix)]
+    summary = LoopSummary(body.iteration, first, last, body.breaks)
+    changing_methods = [effects.written.get(slot, set()) for slot in loop.source.watched]
+    if body.changes_source and not _keeps_items(loop.items, summary, changing_methods):
+        raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
+    of_body = slice(loop.first_obligation, None)
+    evaluator.obligations[of_body] = [
+        o._replace(formula=summary.in_iteration(o.formula)) for o in evaluator.obligations[of_body]
+    ]
+    return summary
+
+
+def _add_items(evaluator: Evaluator, accumulator: Value, items: Value) -> Value:
+    """Return a set, a tuple, a list or a deque with more items."""
+    if accumulator.kind in sym.SETS:
+        return evaluator.binary(ast.BitOr, accumulator, to_set(evaluator, items))
+    longer = concatenate(evaluator, accumulator.kind, (accumulator, items))
+    return make_deque(evaluator, longer) if accumulator.kind is deque else longer
+
+
+def _to_cells(evaluator: Evaluator, name: str, value: Value, effects: _LoopEffects, prefix: str) -> list[Cell]:
+    """Define the functions of a loop-carried variable or slot. The indexes of a slot are their first arguments."""
+    shape = effects.shapes[name]
+    axes = {x: smt.variable(f"axis{i}", x.sort) for i, x in enumerate(_own_indexes(evaluator, name))}
+    assert shape is not None
+    value = sym.substitute(value, axes) if axes else value
+    return list(to_cells(shape, value, prefix + name, evaluator.require, tuple(axes.values())))
+
+
+def _summarise_returns(
+    evaluator: Evaluator, returns: list[Exit], test: Term, summary: LoopSummary, first_site: int
+) -> Exit:
+    """Return the exit for "some iteration returns". What the loop changes cannot be read there."""
+    bound = summary.iteration.bound
+    result = sym.map_terms(sym.merge_cases([(one.test, one.value) for one in returns]), summary.in_iteration)
+    is_new = {site.serial >= first_site for site in find_sites(result) if site is not CONSTANT}
+    if len(is_new) > 1 or any(x in term.free for term in sym.terms_of(result) for x in bound):
+        advice = f"return None, True or False there; if the loop searches a buffer, {BUFFER_LOOP}"
+        raise Unsupported("what is returned depends on the order of the loop", advice)
+    does_return = summary.in_iteration(smt.or_(*(one.test for one in returns)))
+    result = as_constant(result) if any(is_new) else sym.forget_indexes(result, bound)
+    return Exit(ast.Return, smt.exists(bound, smt.and_(test, does_return)), dict(evaluator.scope.variables), result)
+
+
+def _keeps_items(items: SymCollection, summary: LoopSummary, methods: list[set[str]]) -> bool:
+    """Return whether a loop that changes its source by these methods still goes through the same positions or keys."""
+    symbols = {symbol for term in sym.terms_of(items) for symbol in term.symbols}
+    if items.vector or not any(methods) or symbols.isdisjoint(summary.first):
+        return True
+    return set().union(*methods) <= {SET_ITEM} and summary.iteration.test.symbols.isdisjoint(summary.changing)

@@ -1,0 +1,299 @@
+"""A loop strategy that executes one iteration of a buffer loop, along one path through its body.
+
+A *buffer loop* handles the *entries* (records, such as waiting packets) of a set or queue in the process's state:
+
+    while ready := [p for p in buffer if is_deliverable(p)]:
+        buffer.remove(ready[0])
+
+Here `ready[0]` is an arbitrary ready entry: a fresh variable p, of which the path's `guard` says that it is in the
+buffer and deliverable. A proof then covers every order in which Python might take the entries. Only for a queue is the
+true first entry taken.
+
+A `Branch` is a comprehension `item for bound if test`. A *slot* is a hidden variable with the contents of a mutable
+object, and a *site* is where objects are created (see `values.heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..extension import Proceed
+from ..introspection.names import assigned_names, mentioned_names, walk_scope
+from ..operations.iteration import iterate
+from ..operations.sorting import sort_keys
+from ..rewrite_advice import BUFFER_LOOP
+from ..state import Obligation
+from ..syntax.control_flow import Flow, execute_iteration, join_jumps
+from ..syntax.exceptions import Raised
+from ..translation.model_interface import STATE
+from ..values import Branch, SymCollection, SymTuple, Value
+from ..values.heap import LOST, Write
+from ..values.scopes import OneShotIterator, Scope
+from .changed_variables import order_error, rebound_names
+from .loop_sources import CHANGES_SOURCE
+from .paths import ExecutionPath
+
+ONE_ENTRY_ADVICE = f"handle one entry in each iteration: {BUFFER_LOOP}"
+
+
+class BufferIteration(ExecutionPath):
+    """Executes one path through the `body` of a buffer loop.
+
+    The body may have an inner loop, as in `for p in ready: deliver(p)`. Handling one such `p` counts as a whole
+    iteration of the buffer loop. That is sound if it leaves the other entries of `ready` as they are.
+    """
+
+    def __init__(
+        self, outer: ExecutionPath, body: Sequence[ast.stmt], lasting: Collection[str], decisions: list[bool]
+    ) -> None:
+        super().__init__(outer.protocol, outer.evaluator.location, decisions)
+        # The iteration goes on with the variables and the objects of the method in which its loop stands.
+        self.evaluator.scope, self.evaluator.heap = outer.evaluator.scope, outer.evaluator.heap
+        self.evaluator.iterators, self.evaluator.is_nested = list(outer.evaluator.iterators), True
+        self.body, self.continues = body, False
+        self.lasting = lasting
+        """The variables that outlive an iteration: they go into the state or the step's results."""
+        self._loop_scopes = [outer.evaluator.scope]
+        self._first_site, self._first_write = outer.evaluator.heap.count, len(outer.evaluator.heap.writes)
+        self._inner_writes = range(0)
+        """The positions in `heap.writes` of the changes that a repeated inner loop makes."""
+        self.inner_entries: Branch | None = None
+        """The entries of an inner loop that may handle more than one of them."""
+        self.results: dict[Any, Value] = {}
+        """The value of each variable after the iteration, split into its leaf fields (`loop_variables.PartPath`)."""
+        self._chosen_first_items: dict[int, tuple[Value, Value]] = {}
+        self._is_trial = False
+        self._choices_exist: list[Obligation] = []
+        """That each chosen item exists. The guard assumes it, so these obligations outlast a repeated execution."""
+        self._change_tracker: tuple[Scope, int, set[str], list[Term]] | None = None
+        """For `_find_effect`: a scope, a loop depth, variables, and the conditions under which these were changed."""
+
+    def forks_here(self) -> bool:
+        """Return whether an `if` forks here: only functions with a loop over the buffer are followed path by path."""
+        return self.is_certain and any(self.evaluator.scope is scope for scope in self._loop_scopes)
+
+    def execute_body(self) -> None:
+        """Execute the body, and set `continues` to whether the loop goes on after it."""
+        reached, exits = self.evaluator.execute_block(self.body)
+        self.evaluator.obligations += [one for one in self._choices_exist if one not in self.evaluator.obligations]
+        if reached.op != "const" or any(one.kind is ast.Return or one.test is not smt.TRUE for one in exits):
+            raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
+        self.continues = all(one.kind is ast.Continue for one in exits)
+        # If each entry of an inner loop counts as an iteration, the code around that loop is repeated for each too.
+        # So it must not change an object that outlives the iteration.
+        if self.inner_entries:
+            for i, write in enumerate(self.evaluator.heap.writes[self._first_write :], self._first_write):
+                if i not in self._inner_writes and self.evaluator.heap.sites[write.slot].serial < self._first_site:
+                    raise Unsupported(f"{write.slot} changes outside the inner loop", ONE_ENTRY_ADVICE)
+
+    def on_find_raised(
+        self, proceed: Proceed[list[Raised]], statement: ast.stmt, handlers: list[ast.ExceptHandler]
+    ) -> list[Raised]:
+        """Make the trial execution of a statement in a `try`, up to its first choice of an item."""
+        before, self._is_trial = self._is_trial, True
+        try:
+            return proceed(statement, handlers)
+        finally:
+            self._is_trial = before
+
+    def _choose_any(self, items: Value) -> Value:
+        """Return an arbitrary item of the collection, and add to the guard that the collection has it."""
+        if self._is_trial:  # the guard would exclude the runs in which an error comes first, and so their handler
+            raise Unsupported("an entry is chosen in a `try`", "choose it before the `try`")
+        first_obligation = len(self.evaluator.obligations)
+        self.evaluator.require(has_item := sym.to_bool(items), "there is a first item")
+        self._choices_exist += self.evaluator.obligations[first_obligation:]
+        *others, last = sym.branches(items)
+        branch = next((b for b in others if self.next_decision()), last)
+        # The variables of the branch stay free, and name the item. "There is an item" then adds nothing to the guard.
+        is_there = smt.implies(self.evaluator.path, branch.test)
+        self.guard = smt.and_(
+            *(x for x in smt.conjuncts(self.guard) if x is not has_item or not self.is_certain), is_there
+        )
+        return branch.item
+
+    def on_head(self, proceed: Proceed[Value], items: Value, alone: bool = False) -> Value:
+        """Evaluate `items[0]`: any entry, unless they are in a queue. `alone` is for `(x,) = items`."""
+        if alone or self.evaluator.depth or not _are_entries(items):
+            return proceed(items, alone)
+        if items.ordered:
+            with suppress(Unsupported):
+                return proceed(items)
+        # Two reads of `items[0]` must give the same entry, so the choice is remembered.
+        if id(items) not in self._chosen_first_items or not self.is_certain:
+            found = self._choose_any(items)
+            if self.is_certain:
+                self._chosen_first_items[id(items)] = items, found  # keeping `items` alive keeps its id unique
+            return found
+        _, chosen = self._chosen_first_items[id(items)]
+        return chosen
+
+    def on_best_item(self, proceed: Proceed[Value], op: str, items: Value, key: Value) -> Value:
+        """Evaluate `min` or `max`. Any entry may be the best one; the key only has to raise no error."""
+        if self.evaluator.depth or not _are_entries(items):
+            return proceed(op, items, key)
+        sort_keys(self.evaluator, items, key)
+        return self._choose_any(items)
+
+    def on_get_slice(self, proceed: Proceed[Value], value: Value, start: Term | None, stop: Term | None) -> Value:
+        """Evaluate `value[start:stop]`. The copy of a tuple is the same symbolic value."""
+        is_copy = start is stop is None and sym.is_a(value, tuple)
+        return value if is_copy else proceed(value, start, stop)
+
+    def on_call_method(
+        self, proceed: Proceed[Value], value: Value, name: str, args: list[Value], keywords: dict[str, Value]
+    ) -> Value:
+        """Evaluate `value.name(*args, **keywords)`. `entries.pop()` takes an arbitrary entry."""
+        is_pop = name == "pop" and args in ([], [smt.ZERO]) and not keywords and not self.evaluator.depth
+        if is_pop and sym.is_a(value, list) and _are_entries(value) and not (args and value.ordered):
+            proceed(value, "remove", [entry := self._choose_any(value)], {})
+            return entry
+        return proceed(value, name, args, keywords)
+
+    def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
+        """Execute one statement. An inner loop over entries takes an arbitrary entry."""
+        if self._change_tracker:  # `_find_effect` asks under which conditions a watched variable is assigned
+            scope, depth, names, paths = self._change_tracker
+            header = node.test if isinstance(node, ast.If) else node
+            is_split = isinstance(node, ast.Try | ast.With)  # its statements come here one by one
+            if (
+                self.evaluator.scope is scope
+                and self.evaluator.depth == depth
+                and not is_split
+                and names.intersection(rebound_names(self.evaluator, header))
+            ):
+                paths.append(self.evaluator.path)
+        if isinstance(node, ast.For) and self.is_certain:
+            with self.evaluator.read_only("in the head of a loop"):
+                items: Value = None if self._reads_iterator(node) else self.evaluator.evaluate(node.iter)
+            has_exit = any(isinstance(n, ast.Break | ast.Return) for n in walk_scope(node.body))
+            if (
+                _are_entries(items)
+                and len(items.branches) == 1
+                and (has_exit or self._has_several_effects(node, items))
+            ):
+                return self._execute_inner_loop(node, items)
+        if (
+            getattr(node, "is_search", False)
+            and isinstance(node, ast.For)
+            and any(sym.branches(self.evaluator.evaluate(node.iter)))
+        ):
+            raise Unsupported("the loop searches a queue that the state does not hold", BUFFER_LOOP)
+        return proceed(node)
+
+    def _reads_iterator(self, node: ast.For) -> bool:
+        return any(isinstance(self.evaluator.scope.find(n), OneShotIterator) for n in mentioned_names(node.iter))
+
+    def _has_several_effects(self, node: ast.For, items: SymCollection) -> bool:
+        """Return whether an inner loop changes more than one variable or slot that outlives the iteration."""
+        if self.evaluator.scope is not self._loop_scopes[0]:
+            return False
+        scope, start, checkpoint = (
+            self.evaluator.scope,
+            len(self.evaluator.heap.writes),
+            len(self.evaluator.obligations),
+        )
+        before, (entry,) = dict(scope.variables), sym.branches(iterate(self.evaluator, items))
+        with suppress(Unsupported), self.evaluator.assuming(entry.test, entry.bound):
+            execute_iteration(self.evaluator, node, entry.item)
+        slots = {one.slot for one in self.evaluator.heap.written_since(start, self._first_site)}
+        scope.variables, self.evaluator.obligations[checkpoint:], self.evaluator.heap.writes[start:] = before, [], []
+        return len(slots) + sum(name in self.lasting for name in rebound_names(self.evaluator, node)) > 1
+
+    def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
+        """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one."""
+        (entry,) = sym.branches(iterate(self.evaluator, items))
+        scope, targets = self.evaluator.scope, assigned_names([node.target])
+        # Assigning a variable that had a value before the loop counts as an effect. The others are temporary.
+        live = {name for name, value in scope.variables.items() if not isinstance(value, Unsupported)}
+        watched, start = (
+            live.intersection(rebound_names(self.evaluator, node)).difference(targets),
+            len(self.evaluator.heap.writes),
+        )
+        temporary = self._mark_unreadable([name for name in rebound_names(self.evaluator, node) if name not in watched])
+        scope.variables |= temporary
+        has_effect, continues, writes = self._find_effect(node, entry, watched)
+        any_effect = smt.exists(entry.bound, smt.and_(entry.test, has_effect))
+        if not self.fork(any_effect):
+            return self.evaluator.execute_block(node.orelse)
+        # "Some entry has an effect" is replaced below by "this entry has one".
+        self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_effect))
+        # If the inner loop may go on after an effect, each further entry is handled by another iteration.
+        if repeats := not is_valid(smt.not_(smt.and_(has_effect, continues))):
+            if getattr(node, "is_search", False):
+                raise Unsupported(
+                    "skipping an entry changes something, and the search does not start again", BUFFER_LOOP
+                )
+            self._require_independence(node, items, {one.slot for one in writes if not self._is_lost_view(one)})
+            self.inner_entries = entry._replace(test=smt.and_(self.guard, entry.test))
+            local = [name for name in rebound_names(self.evaluator, *self.body) if name not in self.lasting]
+            scope.variables |= self._mark_unreadable(local)
+            self._find_effect(node, entry, watched)  # raises if the body reads one of those variables
+        self.guard = smt.and_(self.guard, entry.test, has_effect)
+        self._loop_scopes.append(scope)
+        flow = execute_iteration(self.evaluator, node, entry.item)
+        self._inner_writes = range(start, len(self.evaluator.heap.writes)) if repeats else self._inner_writes
+        if flow.falls_through is smt.FALSE:
+            return join_jumps(self.evaluator, flow, ast.Break)
+        if flow.exits or not repeats:
+            raise Unsupported("the inner loop ends in several ways", ONE_ENTRY_ADVICE)
+        scope.variables |= temporary
+        return self.evaluator.execute_block(node.orelse)
+
+    def _is_lost_view(self, write: Write) -> bool:
+        """Return whether a change has only made a view unreadable, such as `d.items()`, that this iteration made."""
+        site = self.evaluator.heap.sites[write.slot]
+        return write.how == LOST and site.is_view and site.serial >= self._first_site
+
+    def _mark_unreadable(self, names: list[str]) -> dict[str, Unsupported]:
+        """Return an error for each variable, to be stored as its value and raised if the code reads it."""
+        return {name: order_error(self.evaluator, name, ONE_ENTRY_ADVICE) for name in names}
+
+    def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term, list[Write]]:
+        """Return the condition that the body changes a watched variable or an object, or exits; the condition that the
+        loop continues; and the changes of objects."""
+        scope, paths, start, first_site = (
+            self.evaluator.scope,
+            list[Term](),
+            len(self.evaluator.heap.writes),
+            self.evaluator.heap.count,
+        )
+        before, self._change_tracker = dict(scope.variables), (scope, 1, watched, paths)
+        with self.evaluator.assuming(entry.test, entry.bound):
+            continues, exits = execute_iteration(self.evaluator, node, entry.item)
+        scope.variables, self._change_tracker, writes = (
+            before,
+            None,
+            self.evaluator.heap.written_since(start, first_site),
+        )
+        paths += [one.path for one in writes]
+        return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), continues, writes
+
+    def _require_independence(self, node: ast.For, items: SymCollection, written: set[str]) -> None:
+        """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
+        in_outer, in_inner = (assigned_names(x) for x in (self.body, node.body))
+        if self.inner_entries or len(self._loop_scopes) > 1 or self.evaluator.scope is not self._loop_scopes[0]:
+            raise Unsupported("an iteration has several loops over entries", ONE_ENTRY_ADVICE)
+        changed = [name for name in self.lasting if in_outer.count(name) != in_inner.count(name)]
+        if changed := changed + sorted(
+            slot for slot in written if self.evaluator.heap.sites[slot].serial >= self._first_site
+        ):
+            raise Unsupported(f"{changed[0]} changes both in this loop and around it", ONE_ENTRY_ADVICE)
+        if any(slot in written for one in items.origins for slot in one.site.initial):
+            raise Unsupported(CHANGES_SOURCE, "iterate over list(...) or sorted(...) of it")
+
+
+def _are_entries(items: Value) -> bool:
+    """Return whether these are records from a set or a queue of the state."""
+    found = items.branches if isinstance(items, SymCollection) else ()
+    names = (s.name for b in found if b.bound and isinstance(b.item, SymTuple) for s in b.test.symbols)
+    # A name with ".entry" belongs to a collection within an entry (see `shapes`).
+    return any(name.startswith(STATE) and ".entry" not in name for name in names)

@@ -1,0 +1,122 @@
+"""Translates a method that loops over its buffer. No single formula describes an unbounded number of iterations.
+
+    def receive(self, state, packet):
+        clock, buffer, out = state.clock, {*state.buffer, packet}, []
+        while ready := ...:  # advances clock, removes a packet from buffer, appends its message to out
+        return Step(State(clock, frozenset(buffer)), (), tuple(out))
+
+So the method becomes several steps: one that skips the loop, and one for a single iteration, which may happen at any
+time. A real call is the first followed by some of the second, so an invariant of these steps holds of the model too.
+
+This module follows each path through the method (see `paths`), and `loop_steps` translates the loop on each. The result
+is a `Handler` for the method and one for each loop; a `Move` is one of their steps. The *shapes* (inferred types) of
+the state and the objects that a loop changes are discovered on the way, and the translation then starts again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from precede.models import Model
+from ...smt import terms as smt
+from ..errors import locate_errors
+from ..translation.handlers import SINGLE_COPIES, Handler, SymbolicProtocol, Traffic
+from ..translation.methods import (
+    MethodTranslator,
+    Translated,
+    create_evaluator,
+    execute_method,
+    translate_method,
+    widen_shapes,
+)
+from ..translation.model_interface import ME, STATE
+from ..translation.protocol import translate_protocol
+from . import loop_variables
+from .loop_steps import OUTER_VARIABLES, PRE_STATE, ChangesMore, LoopTranslator
+from .paths import Loop, MethodPath, PathExtender, explore_paths
+
+
+def translate_stepwise(
+    model: Model, handler: Handler, protocol: SymbolicProtocol, extend: PathExtender | None = None
+) -> Translated:
+    """Compute the handler's moves, and create a handler for each loop in its method. This is a `MethodTranslator`."""
+    if handler.name == "start":
+        return translate_method(model, handler, protocol)
+    while True:
+        with suppress(ChangesMore):
+            return _translate_paths(model, handler, protocol, extend)
+        handler.moves = []
+
+
+def _translate_paths(
+    model: Model, handler: Handler, protocol: SymbolicProtocol, extend: PathExtender | None
+) -> Translated:
+    """Translate each path through the method, with its loop skipped, and then the loop of each path."""
+    shared = create_evaluator(protocol, handler.location)  # collects the obligations and choices of all paths
+
+    def follow(decisions: list[bool], at_loop: Callable[[MethodPath, Loop], None] | None = None) -> MethodPath:
+        """Execute the path with these outcomes of its tests. `at_loop` replaces its loop; by default nothing."""
+        path = MethodPath(protocol, handler.location, decisions, extend)
+        path.at_loop = at_loop or (lambda *_: None)
+        if at_loop is None:  # the moves are the handler's own, so all paths share its choices of queue heads
+            path.evaluator.choices = shared.choices
+        path.moves = list(execute_method(path.evaluator, model, handler, protocol, PRE_STATE if at_loop else STATE))
+        return path
+
+    protocol.state = loop_variables.key_by_messages(protocol.state)
+    paths, handlers = list(explore_paths(follow)), [(handler, shared)]
+    shape = protocol.state
+    widen_shapes(protocol, [move for path in paths for move in path.moves])
+    for path in paths:
+        # Once the shape has grown, `translate_protocol` repeats everything, so the loops can wait.
+        if path.loop_location and shape == protocol.state:
+            with locate_errors(path.loop_location):
+                translator = LoopTranslator(protocol, path.loop_location)
+                handlers.append(translator.translate(partial(follow, path.decisions)))
+                translator.require_no_duplicates(path, path.carried.parts)
+                if shape == protocol.state:
+                    translator.require_storable_start(path)
+        shared.obligations += path.evaluator.obligations
+        latest_handler, _ = handlers[-1]
+        next_loop = latest_handler if path.loop_location else None
+        for move in path.moves:
+            handler.moves.append(replace(move, guard=smt.and_(path.guard, move.guard), next_loop=next_loop))
+    return handlers
+
+
+def translate_with_loops(
+    model: Model,
+    load: str,
+    translate: MethodTranslator = translate_stepwise,
+    traffic: Traffic = SINGLE_COPIES,
+) -> SymbolicProtocol:
+    """Like `translate_protocol`, but each iteration of a loop over a buffer is a step. Raises Unsupported."""
+    protocol, distinct = translate_protocol(model, load, translate, traffic), dict[object, Handler]()
+    # Of loops with the same formulas, only the first is kept.
+    representative = {loop: distinct.setdefault(_canonical_form(loop), loop) for loop in protocol.loops}
+    protocol.handlers = [one for one in protocol.handlers if representative.get(one, one) is one]
+    for move in (move for handler in protocol.handlers for move in handler.moves):
+        move.next_loop = move.next_loop and representative[move.next_loop]
+    protocol.is_stepwise = True
+    return protocol
+
+
+def _canonical_form(loop: Handler) -> object:
+    """Return a handler's formulas up to variable names, to detect a loop that methods share through a helper."""
+    formulas: list[object] = [loop.location, *(one.formula for one in loop.obligations)]
+    for choice in loop.choices:
+        formulas += ["head", *choice.names, choice.formula]
+    for move in loop.moves:
+        formulas += ["move", bool(move.next_loop), *move.bound, move.guard, *(cell.value for cell in move.cells)]
+        for x in move.transmissions:
+            formulas += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
+        for one in move.deliveries:
+            formulas += ["delivery", *one.bound, one.test, *one.item.items]
+    terms = (term for term in formulas if isinstance(term, smt.Term))
+    free = dict.fromkeys(x for term in terms for x in term.free if x not in OUTER_VARIABLES.values())
+    # Number the variables by first occurrence. ME and the parameters of functions ("axis0", ...) have fixed names.
+    names = {x: smt.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
+    return tuple(smt.substitute(x, names) if isinstance(x, smt.Term) else x for x in formulas)

@@ -1,0 +1,95 @@
+"""The variables and objects that a loop carries from one iteration to the next.
+
+    while ready := [p for p in buffer if is_deliverable(p, clock)]:
+        buffer.remove(ready[0])            # the contents of `buffer` are carried
+        clock = advance(clock, ready[0])   # and so is the variable `clock`
+
+To execute an arbitrary iteration, a loop strategy replaces their values by unknown ones. It does so *part* by part: a
+part is a variable, or an innermost field of it if it is a record, and a `PartPath` names it. A *slot* is a hidden
+variable with the contents of a mutable object, and a *site* is where objects are created (see `values.heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterable
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..operations.objects import RENEWED, renew
+from ..values import Value
+from ..values.heap import CONSTANT, COPY_ADVICE, Sharing, Variables, find_objects, forget_origins
+from . import loop_variables
+from .changed_variables import mutated_names, rebound_names
+from .loop_variables import PartPath, split_parts
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+class Carried:
+    """The variables and slots that pass from one iteration of a loop to the next.
+
+    `values` has their values before the loop, and `parts` the same values split into parts. `names` also lists the
+    variables that first get a value in the loop. `written` are the slots that the loop is known to change.
+
+    The translation replaces all objects inside these values by new ones, so other references to the old objects become
+    unreadable: `inside` has their slots. That is exact only if no iteration makes two of the values share an object, or
+    adds an older one, which `require_separate` checks.
+    """
+
+    def __init__(self, evaluator: Evaluator, node: ast.stmt, written: Collection[str]) -> None:
+        variables, sites = evaluator.scope.variables, evaluator.heap.sites
+        self.evaluator, self.first_site, self.first_write = evaluator, evaluator.heap.count, len(evaluator.heap.writes)
+        # The loop changes the collections that its text mutates, and the slots that an earlier attempt has `written`.
+        mutated = [
+            x for x in map(evaluator.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict) or sym.is_array(x)
+        ]
+        changed = {slot for x in mutated for origin in x.origins for slot in origin.site.initial} | set(written)
+        # A slot with further indexes stands for many objects, such as all rows of a matrix, and is not carried.
+        slots = [n for n in variables if n in changed and set(sites[n].indexes) <= set(evaluator.loop_variables)]
+        values = {
+            n: evaluator.resolve(variables[n]) for n in (*rebound_names(evaluator, node), *slots) if n in variables
+        }
+        contents = Sharing().widen(values, smt.FALSE)  # only the ancestors matter; FALSE skips the test for sharing
+        # The slots of objects that lie within a carried value are carried as a part of that value.
+        self.inside = [n for n in evaluator.heap.slots_in(variables) if contents.covers(sites[n])]
+        self.values: Variables = {n: x for n, x in values.items() if n not in self.inside}
+        self.names = list(dict.fromkeys([*rebound_names(evaluator, node), *self.values]))
+        self.sharing = Sharing().widen(self.values, evaluator.path, overlaps=False)
+        self.parts = {at: x for name, value in self.values.items() for at, x in split_parts(value, (name,))}
+
+    def set_parts(self, new: dict[PartPath, Value]) -> None:
+        """Replace parts of the variables and slots."""
+        evaluator = self.evaluator
+        for name in dict.fromkeys(str(part_path[0]) for part_path in new):
+            value = loop_variables.with_parts(evaluator.resolve(evaluator.scope.variables.get(name)), new, (name,))
+            if name in self.names:
+                renew(evaluator, name, forget_origins(value), self.sharing)
+            else:  # a change of an object in it counts as a change of this slot
+                site = evaluator.heap.sites.get(name)
+                places = [place for place, _ in find_objects(evaluator.track(value, name=name), name)] if site else []
+                renew(evaluator, name, value, Sharing(dict.fromkeys(places, site.ancestors) if site else {}))
+        for slot in self.inside:
+            error = Unsupported(f"the loop changes {slot}, and another name may refer to it", COPY_ADVICE)
+            renew(evaluator, slot, error.at(evaluator.location), self.sharing)
+
+    def find_other_slots(self) -> set[str]:
+        """Return the further slots that the executed iterations have changed."""
+        writes = self.evaluator.heap.written_since(self.first_write, self.first_site)
+        return {one.slot for one in writes if one.how != RENEWED} - {*self.values, *self.inside}
+
+    def require_separate(self, names: Iterable[str], given: Term, results: Collection[str] = ()) -> None:
+        """Raise Unsupported if an iteration has stored an object twice, or an older one. In `results` it may repeat."""
+        values = {name: self.evaluator.read(name) for name in names}
+        sharing = Sharing().widen(values, given)
+        # Both lists have places in the values, such as "state.rows[...]".
+        newly_shared = [x for x in sharing.shared - self.sharing.shared if not x.startswith(tuple(results))]
+        older = [x for x, sites in sharing.before(self.first_site).ancestors.items() if sites - {CONSTANT}]
+        if newly_shared or older:
+            raise Unsupported(
+                f"the loop stores an object in {min(newly_shared + older)} that has another name", COPY_ADVICE
+            )

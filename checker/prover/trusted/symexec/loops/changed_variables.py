@@ -1,0 +1,69 @@
+"""Finds the variables that a loop changes, from its syntax tree.
+
+    for k, t in stamp:
+        late = t > clock[k]    # rebinds `late`, and the loop rebinds k and t
+        clock[k] = t           # mutates the object `clock`
+        out.append(k)          # mutates `out`, which only grows: the loop never reads it
+
+A loop of unknown length is executed for one arbitrary item, so these variables need a special value before and after
+it. One that has none holds an `order_error`, which is raised if the code reads it.
+"""
+
+from __future__ import annotations
+
+import ast
+from typing import TYPE_CHECKING
+
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.names import assigned_names, mentioned_names, root_name, walk_scope
+from ..operations.collection_methods import APPENDING_METHODS, MUTATING_METHODS
+from ..rewriting.buffer_idioms import find_queue_of_removal
+from ..values.scopes import YIELDED, Scope
+from .loop_summary import ORDER_ADVICE
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def rebound_names(evaluator: Evaluator, *code: ast.AST) -> list[str]:
+    """Return the variables that the code may give another value. `L += [x]` changes the list, and not L."""
+    names, nodes = assigned_names(code), list(walk_scope(code))
+    augmented = [n.target.id for n in nodes if isinstance(n, ast.AugAssign) and isinstance(n.target, ast.Name)]
+    names += [YIELDED for node in nodes if isinstance(node, ast.Yield | ast.YieldFrom)]
+    in_place = {n for n in augmented if sym.is_a(evaluator.scope.variables.get(n), *sym.MUTABLE_COLLECTIONS)}
+    return [n for n in dict.fromkeys(names) if n not in in_place or names.count(n) > augmented.count(n)]
+
+
+def mutated_names(*code: ast.AST) -> list[str]:
+    """Return the variables through which the code evidently changes an object."""
+    targets = []
+    for node in walk_scope(code):
+        if isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load):
+            targets.append(node.value)
+        if isinstance(node, ast.Attribute) and node.attr in MUTATING_METHODS:
+            targets.append(node.value)
+        if isinstance(node, ast.AugAssign):
+            targets.append(node.target)
+        if queue := find_queue_of_removal(node):
+            targets.append(queue)
+    return [name for name in map(root_name, targets) if name]
+
+
+def only_grows(name: str, loop: ast.For, scope: Scope) -> bool:
+    """Return whether the loop adds to this collection and never reads it."""
+    additions = 0  # the mentions of the name that only add to it
+    for node in walk_scope(loop.body):
+        match node:
+            case ast.AugAssign(ast.Name(target), ast.Add() | ast.BitOr()) if target == name:
+                additions += 1
+            case ast.Expr(ast.Call(ast.Attribute(ast.Name(target), method))) if target == name:
+                additions += 1 if method in APPENDING_METHODS else 0
+            case ast.Assign([ast.Name(target)], ast.BinOp(ast.Name(left), ast.Add() | ast.BitOr())):
+                additions += 2 if target == left == name else 0
+    return additions == mentioned_names(loop).count(name) and name not in scope.captured
+
+
+def order_error(evaluator: Evaluator, name: str, advice: str = ORDER_ADVICE) -> Unsupported:
+    """Return the error for reading a variable whose value depends on the order of the current loop."""
+    return Unsupported(f"{name} depends on the order of this loop", advice).at(evaluator.location)

@@ -1,0 +1,133 @@
+"""Executes `for` loops, by choosing among three methods.
+
+    for x in (a, b): ...             a known length: the loop is unrolled
+
+    for p in queue:                  a search: the body runs once, for the first item that passes the test
+        if ready(p):
+            return deliver(p)
+
+    for k in range(n):               any other loop: the body runs for one arbitrary item, and `arbitrary_iteration`
+        V[k] = max(V[k], T[k])       derives the effect of all iterations, here V(p) := max(V(p), T(p))
+
+A collection of unknown size is a union of *branches*, each a comprehension `item for bound if test`. A *padded* vector
+has one item in front, and then one for each process. Loop strategies can take over a loop before it gets here.
+"""
+
+from __future__ import annotations
+
+import ast
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.names import assigned_names, has_jump, walk_scope
+from ..operations.iteration import map_items
+from ..syntax.control_flow import FALLS_THROUGH, Flow, execute_iteration, guard_exits, join_jumps
+from ..values import SymCollection, Value
+from ..values.item_order import flatten
+from .arbitrary_iteration import summarise_loop
+from .changed_variables import order_error
+from .loop_sources import (
+    CHANGES_SOURCE,
+    SOURCE_ADVICE,
+    LoopSource,
+    disturbs_source,
+    evaluate_source,
+    evaluate_source_again,
+)
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def execute_for(evaluator: Evaluator, node: ast.For) -> Flow:
+    """Execute a `for` statement without `else`."""
+    items, source = evaluate_source(evaluator, node)
+    with evaluator.iterating(source.iterable):
+        return evaluator.execute_loop(node, items, source)
+
+
+def execute_loop(evaluator: Evaluator, node: ast.For, items: Value, source: LoopSource) -> Flow:
+    """Choose how to execute a loop: as a search in a queue, by a summary, or unrolled if its length is known."""
+    if sym.is_padded(items) and not any(isinstance(n, ast.Break) for n in walk_scope(node.body)):
+        return _execute_padded(evaluator, node, items, source)
+    is_queue = isinstance(items, SymCollection) and items.ordered and evaluator.choices and not evaluator.depth
+    if is_queue and not source.is_lazy and (search := _split_search(node)):
+        return _execute_search(evaluator, node, items, *search)
+    if isinstance(items, SymCollection) and len(items.branches) > 1 and not _has_exit(node):
+        for branch in items.branches:
+            summarise_loop(evaluator, node, replace(items, branches=(branch,)), source, only_appends=True)
+        return FALLS_THROUGH
+    if isinstance(items, SymCollection):
+        return summarise_loop(evaluator, node, items, source)
+    reached, exits, start = smt.TRUE, [], len(evaluator.heap.writes)
+    for item in items.items:
+        if reached is not smt.FALSE:
+            with evaluator.assuming(reached):
+                falls_through, more = execute_iteration(evaluator, node, item)
+            exits += guard_exits(reached, more)
+            reached = smt.and_(reached, falls_through)
+    if disturbs_source(evaluator, node, source, {one.slot for one in evaluator.heap.writes[start:]}):
+        raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
+    return join_jumps(evaluator, Flow(reached, exits), ast.Break)
+
+
+def _execute_search(
+    evaluator: Evaluator, node: ast.For, queue: SymCollection, test: ast.expr, body: list[ast.stmt]
+) -> Flow:
+    """Execute a loop that runs `body`, which returns, for the first item of a queue that passes the test."""
+
+    def passing(item: Value) -> Value:
+        evaluator.assign(node.target, item)
+        return sym.merge(evaluator.evaluate_test(test), sym.tuple_of(item), sym.tuple_of())
+
+    found, flow = flatten(map_items(evaluator, queue, passing)), FALLS_THROUGH
+    if (has := sym.to_bool(found)) is not smt.FALSE:
+        with evaluator.assuming(has):
+            evaluator.assign(node.target, evaluator.head(found))
+        flow = evaluator.execute_if(has, body, [])
+    evaluator.scope.variables |= {name: order_error(evaluator, name) for name in assigned_names([node.target])}
+    return flow
+
+
+def _split_search(node: ast.For) -> tuple[ast.expr, list[ast.stmt]] | None:
+    """If the loop handles the first item that passes a test and then returns a value, return the test and that code."""
+    match node.body:
+        case [ast.If(test, [*_, ast.Return(result)] as body, [])]:
+            pass
+        case [ast.If(skip, [ast.Continue()], []), *_, ast.Return(result)]:
+            test, body = ast.copy_location(ast.UnaryOp(ast.Not(), skip), skip), node.body[1:]
+        case _:
+            return None
+    is_plain = not has_jump(body) and not assigned_names([test])
+    return (test, body) if is_plain and result and not isinstance(result, ast.Constant) else None
+
+
+def _execute_padded(evaluator: Evaluator, node: ast.For, items: SymCollection, source: LoopSource) -> Flow:
+    """Execute a loop over n + 1 items: one iteration for the first, then a summary of the others."""
+
+    def rest(all_items: Value) -> SymCollection:
+        if not sym.is_padded(all_items):
+            raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
+        return sym.unpad(all_items).rest
+
+    source.select, start = rest, len(evaluator.heap.writes)
+    reached, exits = execute_iteration(evaluator, node, sym.unpad(items).first)
+    if reached is smt.FALSE:
+        return Flow(reached, exits)
+    with evaluator.assuming(reached), evaluator.in_statement():
+        is_stale = disturbs_source(evaluator, node, source, {one.slot for one in evaluator.heap.writes[start:]})
+        others = evaluator.resolve(rest(items))
+        if is_stale and not is_valid(
+            smt.implies(evaluator.path, sym.equal(others, evaluate_source_again(evaluator, source)))
+        ):
+            raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
+        ends, more = summarise_loop(evaluator, node, others, source)
+    return Flow(smt.and_(reached, ends), exits + guard_exits(reached, more))
+
+
+def _has_exit(node: ast.For) -> bool:
+    return any(isinstance(n, ast.Break | ast.Return) for n in walk_scope(node.body))

@@ -1,0 +1,409 @@
+"""Turns the iterations of a buffer loop into steps from state to state, for `buffer_loops`.
+
+    clock, buffer, out = state.clock, {*state.buffer, packet}, []
+    while ready := ...:  # advances clock, removes a packet from buffer, appends its message to out
+    return Step(State(clock, frozenset(buffer)), (), tuple(out))
+
+Between two iterations, the state is the one that the method would return if the loop ended there. So a variable that
+the loop changes must either collect results (`out`), or end up in a field of the state, its *home* (`state.clock` for
+`clock`). Other numbers that an iteration reads, such as the sender of the packet, count as arbitrary.
+
+`LoopTranslator` runs the method twice, with other code in place of the loop:
+
+1. `_insert_probes` gives each variable a recognisable unknown value, a *probe*. `_find_homes` then sees where the
+   returned state has it.
+2. `_execute_iterations` runs the body from an arbitrary state. Each path through it becomes a step, a `Move`.
+
+Records are treated field by field. Each innermost field is a *part*, and `at` is always the path of a part: the name of
+its variable, then field indexes. A *shape* is an inferred type, and a *slot* a hidden variable with the contents of a
+mutable object (see `values.heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import product
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from .. import dispatch
+from .. import values as sym
+from ..encoding import shapes
+from ..encoding.cells import to_cells
+from ..encoding.shape_inference import STORABLE_ADVICE, infer_shape, infer_state_shape, join_shapes
+from ..errors import Unsupported
+from ..evaluator import Evaluator
+from ..introspection.names import mentioned_names
+from ..operations.iteration import iterate
+from ..operations.removal import bound_equality
+from ..rewrite_advice import BUFFER_LOOP
+from ..rewriting.while_rewriting import body_with_test
+from ..translation.handlers import ITERATION, Handler, Move, SymbolicProtocol
+from ..translation.methods import create_evaluator, widen_shapes
+from ..translation.model_interface import CONTROL, FROM, ME, NUMBER, PROCESS_CONSTANTS, SENDER, SIGNAL, STATE
+from ..values import Branch, SymCollection, Value
+from ..values.heap import map_parts
+from ..values.item_order import HeadChoices
+from . import loop_variables
+from .buffer_iteration import ONE_ENTRY_ADVICE, BufferIteration
+from .loop_variables import PartPath, recast, split_parts, symbols_in, with_parts
+from .paths import ExecutionPath, Loop, MethodPath, explore_paths
+from .result_lists import RESULT_PREFIX, VARIABLE_PREFIX, ResultLists, appended_items, opaque_sequence
+
+PRE_STATE = "before"  # prefix of the symbols of the state at the call; STATE is then the one before an iteration
+OUTER_VARIABLES = {x: smt.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
+"""The names by which an iteration refers to the variables of the call in which its loop runs."""
+OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as they are"
+STATE_ADVICE = f"let the loop use only what the method stores in the state afterwards; for example, {BUFFER_LOOP}"
+_MAX_WIDENINGS = 8
+"""How often a loop is translated with wider shapes, before a variable is taken to nest ever deeper."""
+
+
+class _Widened(Exception):
+    """An iteration gives a variable a wider shape than was assumed, so the loop must be translated again."""
+
+
+class ChangesMore(Exception):
+    """An iteration changes further slots, so the method must be translated again."""
+
+
+class LoopTranslator:
+    """Translates the loop on one path. The method runs once to find the homes, and again for the iterations."""
+
+    def __init__(self, protocol: SymbolicProtocol, location: tuple[str, int]) -> None:
+        self.protocol, self.handler = protocol, Handler(ITERATION, None, location)
+        self.evaluator = create_evaluator(protocol, location)
+        self.evaluator.choices, self.state = HeadChoices([ME]), shapes.arbitrary_value(protocol.state, STATE)
+        self.probes: dict[PartPath, Value] = {}
+        """An arbitrary value for each part that may have a home, to trace where the method stores it."""
+        self.shapes: dict[PartPath, shapes.Shape] = {}
+        """The shapes of the probes. They are widened until they cover the result of every iteration."""
+        self.results = ResultLists()
+        self.result_lists: dict[PartPath, SymCollection] = {}
+        """Arbitrary earlier contents for each part that collects results."""
+        self.homes: dict[PartPath, PartPath] = {}
+        """For each part with a home, the path of that field in the state."""
+        self.constants: dict[PartPath, Value] = {}
+        """The parts that the loop only reads. `_find_homes` keeps those that the state stores, as their fields."""
+        self.iterations: list[BufferIteration] = []
+        self.fills_set = False
+        """Whether an iteration adds to a set that was assumed to be always empty."""
+
+    def translate(self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]) -> tuple[Handler, Evaluator]:
+        """Return a handler whose moves are the iterations, and the evaluator that has their obligations."""
+        self.fields = dict(split_parts(self.state))
+        for _ in range(_MAX_WIDENINGS):
+            with suppress(_Widened):
+                return self._translate(call)
+        raise Unsupported("a value grows deeper in each iteration of the loop", STORABLE_ADVICE)
+
+    def _translate(self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]) -> tuple[Handler, Evaluator]:
+        """Translate the loop once with the current shapes: find the homes, then build a move for each iteration."""
+        self.homes, self.evaluator.choices = {}, HeadChoices([ME])
+        self._find_homes(_only_move(call(self._insert_probes)).state)
+        shape = self.protocol.state
+        try:
+            last = call(self._execute_iterations)
+            result = _only_move(last)
+            widen_shapes(self.protocol, [result])
+        except Unsupported:  # a supposed list of results may be a queue of the state that was always empty so far
+            self.result_lists = {at: replace(one, branches=()) for at, one in self.result_lists.items()}
+            with suppress(Unsupported):
+                widen_shapes(self.protocol, call(self._execute_iterations).moves)
+            if shape == self.protocol.state:
+                raise
+        if shape != self.protocol.state:
+            return self.handler, self.evaluator  # the caller starts again with the wider shape
+        if self.fills_set:
+            raise Unsupported("the loop fills a set that is not in the state", STATE_ADVICE)
+        if any(s.name.startswith(RESULT_PREFIX) for s in symbols_in(result.state)):
+            raise Unsupported("the state after the loop depends on its list of results", "change the state in the loop")
+        for formula, text, location in last.evaluator.obligations:
+            if any(s.name.startswith((VARIABLE_PREFIX, RESULT_PREFIX)) for s in formula.symbols):
+                raise Unsupported(f"the code after a loop relies on this: {text}", "move it into the loop").at(location)
+        count = len(self.iterations)
+        packets, delivered = (self.results.by_iteration(one, count) for one in (result.packets, result.delivered))
+        self.handler.moves = list(map(self._build_move, self.iterations, packets, delivered))
+        for choice in self.evaluator.choices.made.values() if self.evaluator.choices else ():
+            if _abstract_outer_values(choice.formula) is not choice.formula:
+                raise Unsupported("the loop reads a value that is not in the state", STATE_ADVICE)
+        return self.handler, self.evaluator
+
+    def require_no_duplicates(self, path: ExecutionPath, values: dict[PartPath, Value]) -> None:
+        """Require that a list whose home is a set has no duplicates; otherwise the state would not determine it."""
+        for at, home in self.homes.items():
+            if sym.is_a(self.fields[home], *sym.SETS) and sym.is_a(values[at], *sym.SEQUENCES):
+                bag = replace(values[at], kind=tuple, ascending=True)
+                list(to_cells(infer_shape(bag), bag, VARIABLE_PREFIX, path.evaluator.require))
+
+    def require_storable_start(self, call: MethodPath) -> None:
+        """Require that the variables enter the loop with values that the state can hold.
+
+        Only for such values is the code after the loop known to store them unchanged: it may drop repeated entries.
+        """
+        stored, entering = list[tuple[smt.Term, str]](), list[tuple[smt.Term, str]]()
+        list(to_cells(self.protocol.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
+        initial = self._state_with(call, call.carried.parts)
+        list(to_cells(self.protocol.state, initial, STATE, lambda *x: entering.append(x)))
+        for condition, text in entering:
+            if (condition, text) not in stored:
+                call.evaluator.require(condition, text)
+
+    def _state_with(self, path: ExecutionPath, values: dict[PartPath, Value]) -> Value:
+        """Return the state in which each home has the value of its variable."""
+        new = {}
+        for at, home in self.homes.items():
+            value, field = values[at], self.fields[home]
+            is_listed = sym.is_a(value, *sym.SETS) and field.kind in sym.SEQUENCES
+            new[home] = recast(iterate(path.evaluator, value) if is_listed else value, field)
+            if getattr(field, "is_heap", False) and not getattr(value, "is_heap", False):
+                new[home] = replace(new[home], is_heap=False)
+        return with_parts(self.state, new)
+
+    def _insert_probes(self, call: MethodPath, node: Loop) -> None:
+        """In place of the loop, give each changed part a probe, and note the lists that collect results."""
+        carried, sites = call.carried.parts, call.evaluator.heap.sites
+        self.constants = {
+            at: x
+            for name, value in call.evaluator.scope.variables.items()
+            if name not in (*call.carried.names, *call.carried.inside) and not (name in sites and sites[name].indexes)
+            for at, x in split_parts(call.evaluator.resolve(value), (name,), in_objects=False)
+            if x not in PROCESS_CONSTANTS
+        }
+        # A sequence that does not come from the state is taken for a list of results.
+        for at, part in carried.items():
+            is_stored = isinstance(part, SymCollection) and (
+                part.vector or part.padded or any(map(_is_stored, part.branches))
+            )
+            if sym.is_a(part, *sym.SEQUENCES) and not is_stored:
+                self.result_lists[at] = opaque_sequence(part.kind, f"{RESULT_PREFIX}{at}")
+            elif part not in PROCESS_CONSTANTS:
+                with suppress(Unsupported):
+                    shape = self.shapes.setdefault(at, loop_variables.variable_shape(part))
+                    if symbols_in(probe := loop_variables.arbitrary_like(part, f"{VARIABLE_PREFIX}{at}", shape)):
+                        self.probes[at] = probe
+        call.carried.set_parts(self.probes)
+
+    def _find_homes(self, state: Value) -> None:
+        """Find the field of the returned state that holds each probe. Raises Unsupported if a probe was altered."""
+        constants, self.constants = self.constants, {}
+        for home, field in loop_variables.split_like(state, self.state, ()):
+            probe_symbols = {s for s in symbols_in(field) if s.name.startswith(VARIABLE_PREFIX)}
+            for at in (at for at, probe in self.probes.items() if probe_symbols & symbols_in(probe)):
+                if at in self.homes or not _has_same_contents(field, self.probes[at]):
+                    raise Unsupported(f"{at[0]} is changed again after the loop", "store it as the loop leaves it")
+                self.homes[at] = home
+            if symbols_in(field) and not probe_symbols:
+                self.constants |= {at: self.fields[home] for at, x in constants.items() if _is_stored_as(x, field)}
+
+    def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
+        """In place of the loop, execute each path through its body from an arbitrary state, into `iterations`. Then
+        give the variables values that stand for the outcome of any number of iterations."""
+        scope, initial = call.evaluator.scope, call.carried.parts
+        before, carried = dict(scope.variables), call.carried
+
+        # Sort the variables. The `lasting` ones have a home or collect results. An iteration may also read single
+        # numbers, Booleans and empty sets. The others are `dead`: it must assign them before it reads them.
+        lasting = {str(at[0]) for at in (*self.homes, *self.result_lists)}
+        scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
+        tested = mentioned_names(node.test) if isinstance(node, ast.While) else ()
+        # A flag is a Boolean such as `progress` in `while progress:`. It has its initial value until the loop ends.
+        flags = {at: x for at, x in scalars.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - lasting}
+        live = {*lasting, *(str(at[0]) for at, x in initial.items() if at in scalars or _is_empty_set(x))}
+        dead = [name for name in carried.names if name not in live]
+        for iterator in call.evaluator.iterators:
+            iterator.spent = True  # each iteration would read it from its beginning
+        unreadable: dict[PartPath, Value] = {}
+        unreadable |= {(n,): Unsupported(f"{n} is carried between iterations", STATE_ADVICE) for n in dead}
+
+        # At the start of an iteration, a part with a home has the value of that field; others are arbitrary.
+        start = {at: recast(self.fields[home], initial[at]) for at, home in self.homes.items()}
+        any_values = {at: smt.fresh(x.sort) if isinstance(x, smt.Term) else x for at, x in self.probes.items()}
+        start = any_values | start | self.result_lists | flags
+
+        def execute_path(decisions: list[bool]) -> BufferIteration:
+            """Execute one iteration from `start`, along the path with these outcomes of its tests."""
+            scope.variables = dict(before)
+            call.carried.set_parts(self.constants | start | unreadable)
+            body = body_with_test(node) if isinstance(node, ast.While) else node.body
+            iteration = BufferIteration(call, body, lasting, decisions)
+            iteration.evaluator.choices = self.evaluator.choices
+            # An iteration of a `for` loop takes the head of its queue, if there is one.
+            queue = start[call.queue] if isinstance(node, ast.For) and call.queue else None
+            if queue is None or iteration.fork(sym.to_bool(queue)):
+                if isinstance(node, ast.For):
+                    iteration.evaluator.assign(node.target, dispatch.head(iteration.evaluator, queue))
+                iteration.execute_body()
+            names = [name for name in carried.values if name in live]
+            for name in names:
+                iteration.results |= loop_variables.split_like(
+                    iteration.evaluator.read(name), carried.values[name], (name,)
+                )
+            carried.require_separate(names, iteration.guard, [str(at[0]) for at in self.result_lists])
+            for at, value in iteration.results.items():
+                if at in self.probes and not loop_variables.has_type_of(value, start[at]):
+                    raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
+            # The next iteration starts like this one. So a `while` loop must end if a flag has changed, and a `for`
+            # loop must have removed exactly the head of its queue.
+            if iteration.continues and isinstance(node, ast.While):
+                if not iteration.fork(smt.and_(*(smt.eq(iteration.results[at], x) for at, x in flags.items()))):
+                    ends = smt.not_(iteration.evaluator.evaluate_test(node.test))
+                    iteration.evaluator.require(ends, "the loop ends when its flag has changed")
+                    iteration.continues = False
+            elif iteration.continues and not _has_same_contents(
+                iteration.results[call.queue], iteration.evaluator.get_slice(queue, smt.ONE, None)
+            ):
+                what = "the result depends on where the loop stops"
+                raise Unsupported(what, "remove the head of the queue in each iteration")
+            return iteration
+
+        try:
+            self.iterations = list(explore_paths(execute_path))
+        finally:  # an error may be due to a slot that was taken for a constant
+            if more := carried.find_other_slots() - (known := self.protocol.written_slots[self.handler.location]):
+                known |= more
+                raise ChangesMore
+        if others := carried.find_other_slots():
+            raise Unsupported(f"the loop changes {min(others)}, which is not in the state", STATE_ADVICE)
+        self._widen_probes()
+        scope.variables = before
+        call.carried.set_parts(self.probes | self._abstract_results(initial) | unreadable)
+
+    def _widen_probes(self) -> None:
+        """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
+        before = dict(self.shapes)
+        for iteration, (at, probe) in product(self.iterations, self.probes.items()):
+            if at in iteration.results:
+                after = loop_variables.variable_shape(recast(iteration.results[at], probe))
+                self.shapes[at] = join_shapes(self.shapes[at], after)
+        if self.shapes != before:
+            raise _Widened
+
+    def _abstract_results(self, first: dict[PartPath, Value]) -> dict[PartPath, Value]:
+        """Return the result lists after each path of the body has run twice, so that any reordering shows."""
+        found: dict[PartPath, Value] = {}
+        for at, start in self.result_lists.items():
+            added = [appended_items(start, iteration.results[at]) for iteration in self.iterations]
+            appended = [self.results.abstract(b, i) for i, branches in enumerate(added * 2) for b in branches]
+            items = (*sym.branches(first[at]), *appended) if appended else ()
+            found[at] = SymCollection(start.kind, items, ordered=True) if appended else first[at]
+        # A part that is neither a result list nor probed must stay as it is, unless it is a set that was empty.
+        for iteration, (at, part) in product(self.iterations, first.items()):
+            value: Value = iteration.results.get(at, part)
+            if at not in self.result_lists and at not in self.probes and value != part:
+                if not (_is_empty_set(part) and sym.is_a(value, part.kind)):
+                    raise Unsupported(f"the loop changes the type of {at[0]}", "keep it as it is at first")
+                if any(sym.branches(value)):
+                    found[at], self.fills_set = value, True
+        return found
+
+    def _build_move(self, iteration: BufferIteration, packets: SymCollection, delivered: SymCollection) -> Move:
+        """Convert one path through the loop body, with the packets and messages that it adds, to a move."""
+        move = Move((), iteration.guard, self._state_with(iteration, iteration.results), packets, delivered)
+        widen_shapes(self.protocol, [move])
+        self.require_no_duplicates(iteration, iteration.results)
+        if iteration.inner_entries:
+            self._require_others_stay(iteration, iteration.inner_entries, move.state)
+        effects = sym.map_terms(sym.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
+        for one in iteration.evaluator.obligations:
+            self.evaluator.obligations.append(one._replace(formula=_abstract_outer_values(one.formula)))
+        # The move is possible for any values of its remaining variables, such as the key of the entry that it takes.
+        heads = (
+            [x for choice in iteration.evaluator.choices.made.values() for x in choice.names]
+            if iteration.evaluator.choices
+            else []
+        )
+        bound = tuple(x for x in loop_variables.free_variables(effects) if x is not ME and x not in heads)
+        return replace(Move(bound, *effects.items), next_loop=self.handler if iteration.continues else None)
+
+    def _require_others_stay(self, iteration: BufferIteration, entries: Branch, state: Value) -> None:
+        """Require that handling one of the `entries` of an inner loop leaves the others unchanged."""
+        if set(loop_variables.free_variables(SymCollection(object, (entries,)))) - {ME, *OUTER_VARIABLES}:
+            raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
+        after = {c.symbol: c.value for c in to_cells(self.protocol.state, state, STATE, iteration.evaluator.require)}
+        other, in_next_state = entries.freshen(), partial(smt.expand, definitions=after)
+        try:
+            is_same = sym.equal(other.item, sym.map_terms(other.item, in_next_state))
+        except Unsupported:  # a part is compared by identity, so a copy must not take its place
+            contents = _as_plain_data(other.item)
+            is_same = sym.equal(contents, sym.map_terms(contents, in_next_state))
+            is_same = smt.and_(is_same, _holds_original(state, other.item))
+        stays = smt.and_(in_next_state(other.test), is_same)
+        with iteration.evaluator.assuming(smt.and_(other.test, smt.not_(smt.all_equal(other.bound, entries.bound)))):
+            iteration.evaluator.require(stays, OTHER_ENTRIES_STAY)
+
+
+def _as_plain_data(value: Value) -> Value:
+    """Return the value with tuples for its objects, and plain dicts for its Counters and defaultdicts."""
+    value = map_parts(value, lambda part, *_: _as_plain_data(part))
+    if isinstance(value, sym.SymTuple):
+        return sym.tuple_of(*value.items)
+    return replace(value) if isinstance(value, SymCollection) else value
+
+
+def _holds_original(state: Value, entry: Value) -> smt.Term:
+    """Return a formula that implies "a collection of the state holds this very entry, and none holds a copy of it"."""
+    found = [b for _, part in split_parts(state) if isinstance(part, SymCollection) for b in part.branches]
+    entries = SymCollection(object, tuple(b for b in found if sym.is_a(b.item, entry.kind)))
+
+    def may_be_copy(item: Value) -> smt.Term:
+        surely, possibly = bound_equality(item, entry)
+        return smt.and_(possibly, smt.not_(surely))
+
+    has_original = sym.any_item(entries, lambda item: bound_equality(item, entry).surely)
+    return smt.and_(has_original, smt.not_(sym.any_item(entries, may_be_copy)))
+
+
+def _is_empty_set(value: Value) -> bool:
+    """Return whether the value is a set or a dict that is known to be empty."""
+    return sym.is_a(value, dict, *sym.SETS) and not value.branches
+
+
+def _is_stored(branch: Branch) -> bool:
+    """Return whether these items come from a collection of the state in which the method was called."""
+    return bool(branch.bound) and any(symbol.name.startswith(PRE_STATE) for symbol in branch.test.symbols)
+
+
+def _only_move(call: MethodPath) -> Move:
+    """Return the one unconditional move that follows the loop. Raises Unsupported if there is no such move."""
+    if not call.loop_location or [(move.bound, move.guard) for move in call.moves] != [((), smt.TRUE)]:
+        raise Unsupported("the method does not always give one Step after its loop", "return one Step there")
+    return call.moves[0]
+
+
+def _is_stored_as(value: Value, field: Value) -> bool:
+    """Return whether a field of the state has this value. Two readings of a dict of sets differ in their variables."""
+    if value == field:
+        return True
+    if sym.is_a(value, dict) and sym.is_a(field, dict) and symbols_in(value) == symbols_in(field):
+        with suppress(Unsupported):
+            return _has_same_contents(field, value)
+    return False
+
+
+def _has_same_contents(field: Value, value: Value) -> bool:
+    """Return whether a state field provably holds the value, apart from its class (as a list stored as a tuple)."""
+    are_collections = isinstance(field, SymCollection) and isinstance(value, SymCollection)
+    if are_collections and len(field.branches) != len(value.branches):
+        return False
+    value, shape = recast(value, field), infer_state_shape(field)
+    if infer_state_shape(value) != shape:
+        return False
+    first, second = (to_cells(shape, one, VARIABLE_PREFIX, lambda *_: None) for one in (field, value))
+    return all(is_valid(smt.implies(a.present, smt.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
+
+
+def _abstract_outer_values(term: smt.Term) -> smt.Term:
+    """Replace the scalars from outside the state by variables. Raises Unsupported for other outside values."""
+    prefixes = (PRE_STATE, VARIABLE_PREFIX, RESULT_PREFIX, CONTROL, SIGNAL)
+    foreign = [s for s in term.symbols if s.name.startswith(prefixes)]
+    if any(s.name.startswith(RESULT_PREFIX) for s in foreign):
+        raise Unsupported("the loop reads the list in which it collects results", "only append to it")
+    if any(s.takes for s in foreign):
+        raise Unsupported("the loop reads a vector or a set that is not in the state", STATE_ADVICE)
+    term = smt.expand(term, {s: smt.variable(f"outer {s.name}", s.sort) for s in foreign})
+    return smt.substitute(term, OUTER_VARIABLES)

@@ -1,0 +1,159 @@
+"""Derives the effect of a whole `for` loop from one iteration for an arbitrary item, if their order is irrelevant.
+
+These kinds of loops are supported:
+- Each iteration has its own indexes, as in `V[k] = max(V[k], T[k])`: no other iteration reads or writes them.
+- Iterations share indexes, and the one with the greatest number wins: `top[k] = max(top.get(k, 0), t)`.
+- Iterations only switch a Boolean in one direction, as in `if late: ready = False`.
+- Iterations add to a number, as in `if late: count += 1`.
+- Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
+
+A variable is encoded by SMT functions, such as V(i) for a vector; their parameters, here i, are its *axes*. A *cell*
+defines one such function (see `shapes`). After one iteration of the first example, the cell of V is "max(V(k), T(k)) if
+i == k, else V(i)". Z3 shows that it changes only at i == k, so k is the *key* of the write, and putting i for k gives
+the value after the loop: max(V(i), T(i)). The iteration is a `Branch`: its loop variables are `bound`, and pass `test`.
+"""
+
+from __future__ import annotations
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Symbol, Term
+from ..encoding.cells import Cell
+from ..errors import Unsupported
+from ..rewrite_advice import BUFFER_LOOP
+from ..values import Branch
+
+ORDER_ADVICE = (
+    "let each iteration read and change only its own items, or use a comprehension with max, any or all; "
+    f"to deliver from a buffer, {BUFFER_LOOP}"
+)
+
+
+class LoopSummary:
+    """Derives the effect of all iterations from one. `first` has the cells before the loop, `last` each variable's
+    cells after one iteration, and `stops` is the condition of `break`. The `_summarise_*` methods try the kinds of
+    loops that the module lists; `summarised` names the variables for which one of them fits."""
+
+    def __init__(self, iteration: Branch, first: list[Cell], last: dict[str, list[Cell]], stops: Term) -> None:
+        self.iteration, self.stops = iteration, stops
+        self.first = {cell.symbol: cell.value for cell in first}
+        cells = [cell for own in last.values() for cell in own]
+        self.changing = {cell.symbol: cell for cell in cells if not self._is_unchanged(cell, smt.TRUE)}
+        self.keys = {symbol: self._find_write_key(cell) for symbol, cell in self.changing.items()}
+        self.final = dict(self.first)
+        self.summarised = set()
+        for name, own in last.items():
+            written = [cell for cell in own if cell.symbol in self.changing]
+            results = {
+                cell.symbol: self._summarise_keyed_write(cell, written)
+                or self._summarise_flag(cell)
+                or self._summarise_sum(cell)
+                or self._summarise_grouping(cell, own)
+                for cell in written
+            }
+            if all(results.values()):
+                self.summarised.add(name)
+                self.final |= {symbol: smt.expand(term, self.first) for symbol, term in results.items() if term}
+
+    def at_end(self, term: Term) -> Term:
+        """Return the value of a term over the cells after the loop."""
+        return smt.expand(term, self.final)
+
+    def in_iteration(self, term: Term) -> Term:
+        """Return a term's value at the start of any iteration. Raises Unsupported if earlier ones may affect it."""
+        if not self._reads_own_indexes(term, self.iteration.bound):
+            raise Unsupported("an iteration of this loop reads what another one changes", ORDER_ADVICE)
+        return smt.expand(term, self.first)
+
+    def _is_unchanged(self, cell: Cell, case: Term) -> bool:
+        """Return whether an iteration provably leaves the function as it is, wherever `case` holds."""
+        same = smt.eq(cell.value, cell.symbol(*cell.symbol.axes))
+        return is_valid(smt.implies(smt.and_(self.iteration.test, cell.present, case), same))
+
+    def _find_write_key(self, cell: Cell) -> dict[Term, int]:
+        """Return the loop variables that say where an iteration writes, with their axes: {k: 1} for `M[me][k] = x`."""
+        key: dict[Term, int] = {}
+        for x in self.iteration.bound:
+            for i, axis in enumerate(cell.symbol.axes):
+                is_unused = x not in key and i not in key.values() and axis.sort == x.sort
+                if is_unused and self._is_unchanged(cell, smt.not_(smt.eq(axis, x))):
+                    key[x] = i
+        return key
+
+    def _reads_own_indexes(self, term: Term, key: tuple[Term, ...]) -> bool:
+        """Return whether the term reads only indexes that no iteration with another key writes."""
+        reads = smt.find_applications(term, self.changing)
+        return all(x in (axes := self.keys[read.data]) and read.args[axes[x]] is x for read in reads for x in key)
+
+    def _summarise_keyed_write(self, cell: Cell, group: list[Cell]) -> Term | None:
+        """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None."""
+        axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
+        value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
+        if self.stops is not smt.FALSE or not self._reads_own_indexes(value, tuple(key)):
+            return None
+        # Iterations that differ only in these variables write the same index. Only the greatest one may count.
+        if extra := [x for x in self.iteration.bound if x not in key]:
+            if len(extra) > 1 or extra[0].sort != smt.INT or not self._greatest_wins(extra[0], cell.symbol, group):
+                return None
+            value, test = smt.substitute(value, {extra[0]: smt.greatest(extra[0], test)}), smt.exists(extra, test)
+        return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
+
+    def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
+        """Return whether two iterations with one key, in either order, equal the one with the greater number alone."""
+        smaller = {number: smt.fresh(smt.INT)}
+        by_greater = {cell.symbol: cell.value for cell in group}
+        by_smaller = {s: smt.substitute(value, smaller) for s, value in by_greater.items()}
+        others = self.changing.keys() - by_greater.keys()
+        if any(self.keys[s].keys() != self.keys[symbol].keys() or by_greater[s].symbols & others for s in by_greater):
+            return False
+        test = self.iteration.test
+        both = smt.and_(test, smt.substitute(test, smaller), smt.lt(smaller[number], number))
+        same = (
+            smt.implies(cell.present, smt.eq(smt.expand(second[cell.symbol], earlier), cell.value))
+            for cell in group
+            for earlier, second in ((by_smaller, by_greater), (by_greater, by_smaller))
+        )
+        return is_valid(smt.implies(both, smt.and_(*same)))
+
+    def _summarise_flag(self, cell: Cell) -> Term | None:
+        """Return the final value of a Boolean that iterations switch in one direction only; else None."""
+        symbol, (bound, test, *_) = cell.symbol, self.iteration
+        old = symbol(*symbol.axes)
+        reads_others = set(smt.find_applications(cell.value, self.changing)) - {old}
+        if symbol.sort != smt.BOOL or cell.present is not smt.TRUE or reads_others:
+            return None
+        for target in (smt.TRUE, smt.FALSE):
+            # Suppose that the flag is not yet `target`; an iteration switches it if it is `target` afterwards. A
+            # `break` is harmless only in an iteration that switches it, since the later ones then change nothing.
+            value = smt.expand(cell.value, {symbol: smt.not_(target)})
+            switches = value if target is smt.TRUE else smt.not_(value)
+            exact = smt.and_(smt.eq(cell.value, smt.ite(switches, target, old)), smt.implies(self.stops, switches))
+            if is_valid(smt.implies(test, exact)):
+                return smt.ite(smt.exists(bound, smt.and_(test, switches)), target, old)
+        return None
+
+    def _summarise_sum(self, cell: Cell) -> Term | None:
+        """Return the final value of a number to which each iteration adds an independent amount; else None."""
+        symbol, (bound, test, *_) = cell.symbol, self.iteration
+        if symbol.sort != smt.INT or cell.present is not smt.TRUE or self.stops is not smt.FALSE:
+            return None
+        old, increment = symbol(*symbol.axes), smt.expand(cell.value, {symbol: smt.ZERO})
+        adds = smt.implies(test, smt.eq(cell.value, smt.arithmetic("+", old, increment)))
+        if not increment.symbols.isdisjoint(self.changing) or not is_valid(adds):
+            return None
+        return smt.arithmetic("+", old, smt.sum_(bound, smt.ite(test, increment, smt.ZERO)))
+
+    def _summarise_grouping(self, cell: Cell, variable_cells: list[Cell]) -> Term | None:
+        """Return the final membership predicate of a set or dict that iterations only add to; else None."""
+        symbol, (bound, test, *_) = cell.symbol, self.iteration
+        if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
+            return None
+        # In a dict of sets, an item is present if the dict has the key and the set has the item: one level each.
+        levels = [c.symbol for c in variable_cells if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
+        old, new = smt.and_(*(level(*level.axes) for level in levels)), smt.and_(cell.present, cell.value)
+        # What an iteration adds is what it leaves in a collection that was empty.
+        adds = smt.expand(new, dict.fromkeys(levels, smt.FALSE))
+        only_adds = smt.implies(test, smt.eq(new, smt.or_(old, adds)))
+        if not adds.symbols.isdisjoint(self.changing) or not is_valid(only_adds):
+            return None
+        return smt.or_(old, smt.exists(bound, smt.and_(test, adds)))

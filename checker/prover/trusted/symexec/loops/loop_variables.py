@@ -1,0 +1,146 @@
+"""Represents the variables that a loop changes, for `buffer_loops` and `queue_scans`.
+
+A loop may change `s.clock` and leave `s.me` alone, so a variable is split into *parts*, the leaf fields of its records
+and tuples. A `prototype` is an earlier value of the variable, whose structure and types later ones follow.
+
+A loop may also collect results, as in `out.append(p.message)`. To check that each iteration can deliver its own
+results, the code after the loop runs on a list of unknown length and unknown items (`ResultLists`). It may map or
+filter these one by one, as in `tuple(m for m in out)`, but not reorder or combine them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from precede.models import Message, Packet, Signal
+from ...smt import terms as smt
+from ...smt.terms import Symbol
+from .. import values as sym
+from ..encoding import shapes
+from ..encoding.shape_inference import infer_shape
+from ..errors import Unsupported
+from ..values import SymCollection, SymTuple, Value
+
+PartPath = tuple[str | int, ...]
+"""The name of a variable, followed by the indexes that lead to one of its parts: ("s", 1, 0) for `s[1][0]`."""
+
+
+def _has_parts(value: Value) -> bool:
+    if sym.is_a(value, tuple) and isinstance(value, SymTuple):
+        return bool(value.items) and not sym.is_a(value.items[0], Message, Packet, Signal)
+    return isinstance(value, SymTuple) and value.kind is not list
+
+
+def split_parts(value: Value, path: PartPath = (), in_objects: bool = True) -> Iterator[tuple[PartPath, Value]]:
+    """Yield the fields of nested records and tuples with their paths. A tuple of messages or packets is one part.
+    Without `in_objects`, mutable objects are left out."""
+    if not in_objects and sym.origins_of(value):
+        return
+    if _has_parts(value):
+        for i, item in enumerate(value.items):
+            yield from split_parts(item, (*path, i), in_objects)
+    else:
+        yield path, value
+
+
+def split_like(value: Value, prototype: Value, path: PartPath) -> Iterator[tuple[PartPath, Value]]:
+    """Split a value into parts as `prototype` is split. Raises Unsupported if its structure differs."""
+    if isinstance(value, Unsupported):
+        raise value
+    if not _has_parts(prototype):
+        yield path, value
+    elif isinstance(value, SymTuple) and (value.kind, len(value.items)) == (prototype.kind, len(prototype.items)):
+        for i, both in enumerate(zip(value.items, prototype.items, strict=True)):
+            yield from split_like(*both, (*path, i))
+    else:
+        what = f"the loop turns {sym.describe(prototype)} into {sym.describe(value)}"
+        raise Unsupported(what, "keep the type of each variable")
+
+
+def with_parts(value: Value, new: Mapping[PartPath, Value], path: PartPath = ()) -> Value:
+    """Return the value with the parts at some paths replaced."""
+    if path in new or not _has_parts(value) or not any(at[: len(path)] == path for at in new):
+        return new.get(path, value)
+    return SymTuple(value.kind, tuple(with_parts(item, new, (*path, i)) for i, item in enumerate(value.items)))
+
+
+def symbols_in(value: Value) -> frozenset[Symbol]:
+    """Return the functions that a value mentions."""
+    return frozenset().union(*(term.symbols for term in sym.terms_of(value)))
+
+
+def recast(value: Value, prototype: Value) -> Value:
+    """Convert the value to the classes of `prototype`, such as a tuple of tuples to a list of lists."""
+    if sym.is_vector(value) and sym.is_vector(prototype):
+        return sym.vector(prototype.kind, lambda p: recast(value.at(p), prototype.at(p)))
+    if sym.is_padded(value) and sym.is_padded(prototype):
+        return sym.pad(*map(recast, sym.unpad(value), sym.unpad(prototype)))
+    if not isinstance(value, SymCollection) or not isinstance(prototype, SymCollection):
+        return value
+    ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in sym.SETS
+    found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
+    distinct = distinct and len(found) == 1
+    same = SymCollection(prototype.kind, found, distinct=distinct, ordered=ordered, ascending=prototype.ascending)
+    same = replace(same, is_heap=prototype.is_heap)
+    return sym.with_default(same, prototype.default)
+
+
+def variable_shape(value: Value) -> shapes.Shape:
+    """Return the shape of a loop variable. A sequence counts as a queue, or as a set if its order is unknown."""
+    if sym.is_a(value, *sym.SEQUENCES) and isinstance(value, SymCollection) and not (value.vector or value.padded):
+        value = replace(value, kind=tuple if value.ordered else set, ascending=False)
+    return infer_shape(value)
+
+
+def arbitrary_like(prototype: Value, name: str, shape: shapes.Shape | None = None) -> Value:
+    """Return an arbitrary value like `prototype`, or of a wider `shape`, without duplicates. Raises Unsupported."""
+    return recast(shapes.arbitrary_value(shape or variable_shape(prototype), name), prototype)
+
+
+def has_type_of(value: Value, prototype: Value) -> bool:
+    """Return whether code that was executed for `prototype` is correct for the value too.
+
+    It must have the same class, and be `ordered` or `ascending` if the prototype is: the code may rely on that.
+    """
+    if sym.is_vector(prototype):
+        fits = sym.is_vector(value) and value.kind is prototype.kind
+        return fits and has_type_of(value.at(smt.FIRST_PROCESS), prototype.at(smt.FIRST_PROCESS))
+    if isinstance(prototype, SymCollection):
+        fits = isinstance(value, SymCollection) and value.kind is prototype.kind
+        fits = fits and (value.padded, value.default) == (prototype.padded, prototype.default)
+        fits = fits and value.is_heap >= prototype.is_heap
+        return fits and value.ordered >= prototype.ordered and value.ascending >= prototype.ascending
+    return not isinstance(prototype, smt.Term) or (isinstance(value, smt.Term) and value.sort == prototype.sort)
+
+
+def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
+    """Return the shape in which a Message and processes alone identify a stored entry. An iteration that changes the
+    `count` of `(message, count)` then updates that entry, instead of making another one."""
+    if isinstance(shape, shapes.Entries) and shape.kind is dict and isinstance(shape.item, shapes.Fields):
+        key, _ = shape.item.parts
+        if not has_message(key):  # the numbers of the key are all that identifies the entry
+            return shape
+    if isinstance(shape, shapes.Entries) and shape.item and not beside_message and has_message(shape.item):
+        return replace(shape, item=key_by_messages(shape.item, True))
+    if isinstance(shape, shapes.Fields) and shape.kind is not Message:
+        return replace(shape, parts=tuple(key_by_messages(part, beside_message) for part in shape.parts))
+    is_field = beside_message and isinstance(shape, shapes.Scalar) and shape.sort in (smt.INT, smt.BOOL)
+    return replace(shape, is_key=False) if is_field and isinstance(shape, shapes.Scalar) else shape
+
+
+def has_message(shape: shapes.Shape) -> bool:
+    """Return whether the shape is a Message, or a record that has one outside its collections."""
+    return isinstance(shape, shapes.Fields) and (shape.kind is Message or any(map(has_message, shape.parts)))
+
+
+def free_variables(value: Value) -> list[smt.Term]:
+    """Return the variables of a value that none of its collections binds."""
+    if isinstance(value, SymCollection):
+        found = [x for b in value.branches for x in free_variables(sym.tuple_of(b.test, b.item)) if x not in b.bound]
+    elif isinstance(value, SymTuple | sym.Maybe):
+        parts = value.items if isinstance(value, SymTuple) else vars(value).values()
+        found = [x for part in parts for x in free_variables(part)]
+    else:
+        found = [x for term in sym.terms_of(value) for x in term.free]
+    return list(dict.fromkeys(found))

@@ -1,0 +1,147 @@
+"""A loop strategy that executes code path by path, instead of merging the two sides of each `if`.
+
+    if packet.sender == me:    # path 1 has the guard sender == me, and never reaches the loop
+        return Step(state)
+    while ready := ...:        # path 2 has the guard sender != me, and always reaches it
+
+`buffer_loops` needs that to cut a method at its loop. A path is found by running the code again from its beginning,
+with a list of *decisions*: the outcomes of its tests so far. `explore_paths` tries all such lists. A *slot* is a hidden
+variable with the contents of a mutable object (see `values.heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..extension import Extension, Proceed
+from ..introspection.names import walk_scope
+from ..rewriting.while_rewriting import normalise_loops
+from ..syntax.control_flow import FALLS_THROUGH, Flow
+from ..translation.handlers import Move, SymbolicProtocol
+from ..translation.methods import create_evaluator
+from .carried_variables import Carried
+from .loop_variables import PartPath
+from .queue_scans import QueueScans
+
+MAX_PATHS = 40
+"""Paths multiply with each `if`, and each is executed from the beginning and becomes a move of its own."""
+
+
+class ExecutionPath(Extension):
+    """Executes one path. `decisions` has the outcome of each test that may go either way; `guard` conjoins them.
+
+    The path has an `evaluator` of its own. `extend` returns further extensions for it, which get each operation first.
+    """
+
+    def __init__(
+        self,
+        protocol: SymbolicProtocol,
+        location: tuple[str, int],
+        decisions: Sequence[bool],
+        extend: PathExtender | None = None,
+    ) -> None:
+        self.protocol = protocol
+        self.evaluator = create_evaluator(protocol, location, *(extend(self) if extend else ()), self, QueueScans())
+        self.decisions, self.guard, self._decisions_used = list(decisions), smt.TRUE, 0
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether the current code runs exactly once on this path."""
+        return self.evaluator.path is smt.TRUE and not self.evaluator.depth
+
+    def forks_here(self) -> bool:
+        """Return whether an `if` in the current function forks instead of merging."""
+        return self.is_certain
+
+    def next_decision(self) -> bool:
+        """Return the outcome of the next undetermined test; True once the given decisions are used up."""
+        if self._decisions_used == len(self.decisions):
+            self.decisions.append(True)
+        self._decisions_used += 1
+        return self.decisions[self._decisions_used - 1]
+
+    def fork(self, test: Term) -> bool:
+        """Return the value of the test on this path. Take a decision unless the guard determines it."""
+        cases = {True: test, False: smt.not_(test)}
+        for answer, case in cases.items():
+            if case is not smt.FALSE and is_valid(smt.implies(self.guard, case)):
+                return answer
+        self.guard = smt.and_(self.guard, cases[answer := self.next_decision()])
+        return answer
+
+    def on_require(self, proceed: Proceed[None], condition: Term, text: str) -> None:
+        """Record the condition as a proof obligation under this path's guard."""
+        proceed(smt.implies(self.guard, condition), text)
+
+    def on_execute_if(
+        self, proceed: Proceed[Flow], test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]
+    ) -> Flow:
+        """Execute only the side of an `if` that this path takes, wherever the path forks."""
+        return proceed(smt.constant(self.fork(test)) if self.forks_here() else test, yes, no)
+
+
+PathExtender = Callable[[ExecutionPath], Sequence[Extension]]
+AnyPath = TypeVar("AnyPath", bound=ExecutionPath)
+
+
+def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
+    """Yield all paths; `follow` executes the first one that begins with the given decisions. Raises Unsupported."""
+    prefixes: list[list[bool]] = [[]]
+    for prefix in prefixes:
+        yield (path := follow(prefix))
+        # The path has answered each new test with True. Each of these answers gives another path, with False.
+        prefixes += [[*path.decisions[:i], False] for i in range(len(prefix), len(path.decisions))]
+        if len(prefixes) > MAX_PATHS:
+            raise Unsupported(f"more than {MAX_PATHS} paths lead to a loop or through it", "use fewer `if` statements")
+
+
+Loop = ast.While | ast.For
+
+
+class MethodPath(ExecutionPath):
+    """Executes one path through a method. The callback `at_loop` runs instead of its loop."""
+
+    at_loop: Callable[[MethodPath, Loop], None]
+    moves: list[Move]
+    carried: Carried
+    loop_location: tuple[str, int] | None = None
+    queue: PartPath | None = None
+    """For a `for` loop, the variable that holds the entries which are still to come."""
+
+    def forks_here(self) -> bool:
+        """Return whether an `if` forks here, as each one before the loop does."""
+        return self.is_certain and not self.loop_location
+
+    def on_execute_block(self, proceed: Proceed[Flow], statements: Sequence[ast.stmt]) -> Flow:
+        """Normalise the loops among the statements, and execute them in sequence."""
+        return proceed(normalise_loops(statements, self.evaluator.scope))
+
+    def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
+        """Execute one statement. A `while`, or a `for` with `break` that changes its queue, goes to `at_loop`."""
+        if not isinstance(node, Loop) or node.orelse or not self.forks_here():
+            return proceed(node)
+        if isinstance(node, ast.For):
+            stops = any(isinstance(n, ast.Break) for n in walk_scope(node.body))
+            items = (
+                self.evaluator.evaluate(node.iter)
+                if stops and isinstance(node.iter, ast.Name | ast.Attribute)
+                else None
+            )
+            self.queue = next(
+                (at for at, part in Carried(self.evaluator, node, ()).parts.items() if part is items), None
+            )
+            if self.queue is None or not sym.is_a(items, tuple) or not sym.is_ordered(items):
+                return proceed(node)
+        self.loop_location = self.evaluator.location
+        self.carried = Carried(
+            self.evaluator, node, self.protocol.written_slots.setdefault(self.evaluator.location, set())
+        )
+        self.at_loop(self, node)
+        return FALLS_THROUGH

@@ -1,0 +1,278 @@
+"""Describes a recursive function by its *iterations*: the work of one call without its inner call.
+
+    def acknowledge(n, limit):
+        if n == limit: return n, ()
+        last, signals = acknowledge(n + 1, limit)
+        return last, (Signal(..., n), *signals)
+
+Here n is the changing argument, and the result has its final value and the signals (control messages). The iteration
+is: if n != limit, emit one signal and go on with n + 1. The module `recursion` makes that a step of the protocol.
+
+The inner call is not executed. It returns unknown values, and in place of its signals a *placeholder*: an item that
+records the call and its arguments. `CallSite` finds the placeholder again, and takes the call out of a result.
+
+A `Branch` is a comprehension `item for bound if test`. A value is encoded by SMT functions (`Symbol`), as its *shape*
+prescribes. A `dict[Symbol, Term]` gives such functions a definition, which `smt.expand` puts into a formula.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from types import FunctionType
+from typing import NamedTuple
+
+from precede.models import Signal
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import BOOL, INT, Symbol, Term
+from .. import values as sym
+from ..encoding import shapes
+from ..encoding.cells import to_cells
+from ..encoding.shape_inference import infer_shape, join_shapes
+from ..errors import Unsupported
+from ..translation.model_interface import PROCESS_CONSTANTS
+from ..values import Branch, SymCollection, SymTuple, Value
+from .loop_variables import symbols_in
+
+ARGUMENT, RESULT = "recursion argument", "recursion result"
+"""The roles (`Symbol.role`) of the functions that stand for the changing arguments of a call, and for its results."""
+FORM_ADVICE = (
+    "return the changed arguments and a tuple of signals, with those of the inner call last; or write a `while` loop"
+)
+STORE_ADVICE = "store the results of the recursive function as they are, and transmit all its signals"
+
+
+class ResultForm(NamedTuple):
+    """What a recursive function returns. For the example above it is `ResultForm(tuple, [0, None], tuple)`."""
+
+    kind: type
+    arguments: list[int | None]
+    """For each field, the position of the argument whose final value it is; None for the field with the signals."""
+    signals_kind: type
+
+
+class Iteration(NamedTuple):
+    """For any values of `bound` that pass the `test`, an iteration may emit `signals` and go on with `arguments`."""
+
+    bound: tuple[Term, ...]
+    test: Term
+    arguments: Value
+    signals: Value
+
+
+@dataclass(eq=False)
+class Recursion:
+    """One outermost call of a recursive function, and what has been inferred about it.
+
+    A generator yields several results. They are numbered by a term `alternative`, which is 0 for a plain function.
+
+    Two families of unknown SMT functions belong to the call. Those with the role ARGUMENT stand for the changing
+    arguments at any depth of the recursion, and those with the role RESULT for their values when it ends.
+    """
+
+    function: FunctionType
+    args: list[Value]
+    serial: int
+    """Tells the functions of this call from those of other calls."""
+    carried: dict[int, shapes.Shape] = field(default_factory=dict)
+    """The shape of each argument that an inner call changes, by position."""
+    form: ResultForm | None = None
+    """None until `infer_form` has seen the base cases."""
+    is_generator: bool = False
+    iterations: list[Iteration] = field(default_factory=list)
+
+    def path(self, role: str) -> str:
+        """Return how the names of this call's functions with the role ARGUMENT or RESULT begin."""
+        return f"{role}#{self.serial}"
+
+    @property
+    def shape(self) -> shapes.Fields:
+        """The shape of the arguments that change."""
+        return shapes.Fields(tuple, tuple(self.carried.values()))
+
+    def record_inner_call(self, args: list[Value]) -> None:
+        """Note in `carried` which arguments an inner call changes, and widen their shapes to cover the new values."""
+        for i, (outer, inner) in enumerate(zip(self.args, args, strict=True)):
+            if i in self.carried or outer != inner:
+                known = self.carried.get(i) or infer_shape(outer, PROCESS_CONSTANTS)
+                self.carried[i] = join_shapes(known, infer_shape(inner, PROCESS_CONSTANTS))
+
+    def has_result(self, alternative: Term) -> Term:
+        """Return the formula "the generator yields a result with the index `alternative`"."""
+        return Symbol(self.path(RESULT), (INT,), BOOL)(alternative)
+
+    def has_signal(self, alternative: Term, position: Term) -> Term:
+        """Return the formula "this result has a signal at this position"."""
+        return Symbol(f"{self.path(RESULT)}.signals", (INT, INT), BOOL)(alternative, position)
+
+    def result_values(self, alternative: Term) -> SymTuple:
+        """Return the changed arguments as they are in this result."""
+        return SymTuple(tuple, shapes.arbitrary_value(self.shape, self.path(RESULT), (alternative,)).items)
+
+    def define_arguments(self, values: Value) -> dict[Symbol, Term]:
+        """Return the definitions under which the ARGUMENT functions equal `values`, the changing arguments."""
+        return {x.symbol: x.value for x in to_cells(self.shape, values, self.path(ARGUMENT), _require_valid)}
+
+    def define_results(self, values: Value) -> dict[Symbol, Term]:
+        """Return the definitions under which the RESULT functions equal `values`, in every alternative."""
+        any_alternative = smt.variable("axis0", INT)
+        cells = to_cells(self.shape, values, self.path(RESULT), _require_valid, (any_alternative,))
+        return {x.symbol: x.value for x in cells}
+
+    def arbitrary_results(self, args: list[Value]) -> Branch:
+        """Return unknown results for a call. Its signals are placeholders, by which `CallSite` finds the call again."""
+        assert self.form is not None
+        alternative = smt.fresh(INT) if self.is_generator else smt.ZERO
+        position = smt.fresh(INT)
+        # A placeholder is a symbolic tuple, so that a substitution in the step also reaches the call's arguments.
+        placeholder = SymTuple(object, (self, alternative, *(args[i] for i in self.carried)))
+        signals = Branch((position,), self.has_signal(alternative, position), placeholder)
+        values = dict(zip(self.carried, self.result_values(alternative).items, strict=True))
+        all_signals = SymCollection(self.form.signals_kind, (signals,))
+        parts = tuple(all_signals if i is None else values[i] for i in self.form.arguments)
+        return Branch((alternative,), self.has_result(alternative), SymTuple(self.form.kind, parts))
+
+
+def _require_valid(condition: Term, text: str) -> None:
+    """Raise Unsupported unless a side condition holds in every state; it cannot be left to the proof here."""
+    if not is_valid(condition):
+        what = f"around a recursive call it is not evident that {text}"
+        raise Unsupported(what, "pass numbers, vectors and matrices")
+
+
+def result_symbols(*values: Value) -> set[Symbol]:
+    """Return the functions in these values that stand for the results of a recursive call."""
+    return {symbol for symbol in symbols_in(sym.tuple_of(*values)) if symbol.role == RESULT}
+
+
+def _is_placeholder(branch: Branch) -> bool:
+    """Return whether the branch stands for the signals of a call (see `Recursion.arbitrary_results`)."""
+    return sym.is_a(branch.item, object)
+
+
+def has_call(packets: Value) -> bool:
+    """Return whether the signals of a recursive call are among the packets."""
+    return any(map(_is_placeholder, sym.branches(packets)))
+
+
+def _without_conjunct(formula: Term, part: Term) -> Term:
+    return smt.and_(*(other for other in smt.conjuncts(formula) if other is not part))
+
+
+class CallSite:
+    """Splits a step that transmits the signals of a recursive call into that call and the rest.
+
+    The call has the changing arguments `args`, and is made if `called` holds; the step uses its result `alternative`.
+    The attributes `bound`, `guard` and `packets` describe the step without it. Raises Unsupported unless the step
+    transmits all signals of one result, and its conditions read no result.
+    """
+
+    def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
+        error = Unsupported("the step depends on the results of a recursive function in another way", STORE_ADVICE)
+        branches = list(sym.branches(packets))
+        call, *other_calls = filter(_is_placeholder, branches)
+        if other_calls or len(call.bound) != 1:
+            raise error
+        (position,) = call.bound
+        recursion, self.alternative, *args = call.item.items  # as `Recursion.arbitrary_results` has packed them
+        self.recursion: Recursion = recursion
+        self.args = sym.tuple_of(*args)
+        # The test of the placeholder is "the call is made, and it has a signal at this position".
+        is_signal = self.recursion.has_signal(self.alternative, position)
+        self.called = _without_conjunct(call.test, is_signal)
+        self.guard = _without_conjunct(guard, self.recursion.has_result(self.alternative))
+        self.bound = tuple(x for x in bound if x is not self.alternative)
+        self.packets = SymCollection(tuple, tuple(branch for branch in branches if branch is not call))
+        # Any other condition on the position would mean that the method filters the signals.
+        transmits_all = is_signal in smt.conjuncts(call.test) and position not in self.called.free
+        if not transmits_all or result_symbols(self.called, self.guard, self.args):
+            raise error
+        self.unchanged = self.recursion.define_results(self.args)
+        """Defines the results as they are after no iteration."""
+
+    def without_call(self, value: Value) -> Value:
+        """Return the value for the case that the call performs no iteration."""
+        reads = (read for term in sym.terms_of(value) for read in smt.find_applications(term, self.unchanged))
+        alternatives = {alternative for alternative, *_ in (read.args for read in reads)}
+        if not alternatives <= {self.alternative}:
+            raise Unsupported("several results of a recursive function are combined", STORE_ADVICE)
+        return sym.map_terms(value, lambda term: smt.expand(term, self.unchanged))
+
+
+def are_equal(a: Value, b: Value) -> bool:
+    """Return whether two values are provably equal in every state."""
+    try:
+        return is_valid(sym.equal(a, b))
+    except Unsupported:
+        return False
+
+
+def is_idle(iteration: Iteration, arguments: Value) -> bool:
+    """Return whether an iteration emits no signal and changes no argument."""
+    return sym.to_bool(iteration.signals) is smt.FALSE and are_equal(iteration.arguments, arguments)
+
+
+def _has_only_signals(value: Value) -> bool:
+    return all(sym.is_a(branch.item, Signal) for branch in sym.branches(value))
+
+
+def infer_form(results: list[Branch], arguments: dict[int, Value]) -> ResultForm:
+    """Guess the form of the results from the base cases; `extract_iteration` verifies it. Raises Unsupported.
+
+    `arguments` has an arbitrary value for each changing argument, by position.
+    """
+    for result in results:
+        if isinstance(result.item, SymTuple) and (form := _guess_form(result.item, arguments)):
+            return form
+    raise Unsupported("the result of this recursive function is not understood", FORM_ADVICE)
+
+
+def _guess_form(result: SymTuple, arguments: dict[int, Value]) -> ResultForm | None:
+    """Return the form of a result that has one field of signals, and one for each changing argument; else None."""
+    positions: list[int | None] = []
+    signals_kinds = []
+    for part in result.items:
+        if sym.is_a(part, tuple, list) and _has_only_signals(part):
+            positions.append(None)
+            signals_kinds.append(part.kind)
+            continue
+        # A base case hands its arguments back, so a field is taken for the first unused argument that it mentions.
+        mentioned = [i for i, value in arguments.items() if i not in positions and symbols_in(value) & symbols_in(part)]
+        if not mentioned:
+            return None
+        positions.append(mentioned[0])
+    if len(signals_kinds) != 1 or not arguments.keys() <= set(positions):
+        return None
+    return ResultForm(result.kind, positions, signals_kinds[0])
+
+
+def extract_iteration(recursion: Recursion, result: Branch) -> Iteration:
+    """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call.
+
+    `result` is one result of the function, computed with unknown results for the inner call. In the example of the
+    module it is "(n, ()) if n == limit, else (RESULT, (Signal(..., n), placeholder))". Taking the inner call out leaves
+    the arguments with which the recursion goes on, n + 1, and the one signal.
+    """
+    form, shape = recursion.form, recursion.shape
+    bound, test, item, _ = result
+    assert form is not None
+    what = "this recursive function changes the result of its inner call, or its results differ in form"
+    error = Unsupported(what, FORM_ADVICE)
+    if not isinstance(item, SymTuple) or item.kind is not form.kind or len(item.items) != len(form.arguments):
+        raise error
+    # The fields of the result, by the position of their argument; the signals have the key None.
+    by_argument = dict(zip(form.arguments, item.items, strict=True))
+    values, signals = sym.tuple_of(*(by_argument[i] for i in recursion.carried)), by_argument[None]
+    if not sym.is_a(signals, form.signals_kind):
+        raise error
+    if join_shapes(shape, infer_shape(values, PROCESS_CONSTANTS)) != shape:
+        raise error
+    if has_call(signals):  # the values must be those of the inner call, wherever it is made
+        site = CallSite(bound, test, signals)
+        expected = sym.merge(site.called, recursion.result_values(site.alternative), site.without_call(values))
+        if not are_equal(values, expected):
+            raise error
+        bound, test, values, signals = site.bound, site.guard, site.without_call(values), site.packets
+    if result_symbols(test, values, signals) or not _has_only_signals(signals):
+        raise error
+    return Iteration(bound, test, values, replace(signals, kind=tuple))

@@ -1,0 +1,151 @@
+"""How NumPy arrays are represented, and how a function is applied to them item by item.
+
+An array has items of int64 or bool, one for each process, or such rows. It is a vector (see `values`) whose `kind` is
+`numpy.ndarray`, and a matrix is a vector of such rows:
+
+    np.array(V)                   the item of process p is V(p)
+    elementwise(max, V, W)        the item of process p is max(V(p), W(p))
+    elementwise(max, V, 0)        the item of process p is max(V(p), 0)
+
+A selection such as `V[mask]` has only the items that pass a test. The numbers are unbounded, so a proof about a model
+with arrays has the hypothesis `NO_OVERFLOW`.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..values import SymCollection, Value, is_array
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+@dataclass(eq=False)
+class Span(sym.Opaque):
+    """A slice `start:stop` as a part of an index, as in `M[:, k]`."""
+
+    start: Term | None = None
+    stop: Term | None = None
+    __name__ = "a slice"
+
+
+WHOLE = Span()
+
+
+def array_dimensions(value: Value) -> int:
+    """Return 0 for a single number, 1 for a vector and 2 for a matrix."""
+    return 1 + max((array_dimensions(b.item) for b in value.branches), default=0) if is_array(value) else 0
+
+
+def item_sort(value: Value) -> str:
+    """Return whether an array, or a single value, has integers or Booleans."""
+    if is_array(value):
+        return item_sort(value.branches[-1].item) if value.branches else smt.INT
+    return value.sort if isinstance(value, Term) else sym.to_int(value).sort
+
+
+def cast_item(value: Value, sort: str) -> Term:
+    """Convert a number or a Boolean to the sort INT or BOOL."""
+    number = sym.to_int(value)
+    return number if sort == smt.INT else value if value.sort == smt.BOOL else sym.to_bool(number)
+
+
+def map_array(value: Value, change: Callable[[Term], Value]) -> Value:
+    """Return a new array, with new rows, in which each number is changed; or the changed number."""
+    if not is_array(value):
+        return change(value)
+    return replace(value, branches=tuple(b._replace(item=map_array(b.item, change)) for b in value.branches))
+
+
+def array_indexes(array: SymCollection) -> SymCollection:
+    """Return `np.arange(len(array))`."""
+    if array.padded:
+        return sym.pad(smt.ZERO, sym.vector(np.ndarray, lambda p: smt.RANK(p)))
+    if not array.vector:
+        raise Unsupported("a selection from an array is indexed by position", "index the whole array")
+    return sym.vector(np.ndarray, lambda p: smt.plus(smt.RANK(p), -1))
+
+
+def sort_of_dtype(dtype: Value) -> str:
+    """Return the SMT sort of the items of an array with this `dtype`."""
+    if any(dtype is kind for kind in (bool, np.bool_)):
+        return smt.BOOL
+    if any(dtype is kind for kind in (int, np.int64)) or (type(dtype) is str and dtype == "int64"):
+        return smt.INT
+    raise Unsupported(f"an array has items of type {sym.describe(dtype).strip(chr(39))}", "write dtype=np.int64")
+
+
+def as_array(evaluator: Evaluator, value: Value) -> Value:
+    """Convert an operand to an array, or leave it a single number."""
+    value = evaluator.unwrap(value)
+    if isinstance(value, Term) or is_array(value):
+        return value
+    if not sym.is_a(value, tuple, list, range) or not (sym.is_vector(value) or sym.is_padded(value)):
+        what = f"{sym.describe(value)} is used as an array"
+        raise Unsupported(what, "give an array one number for each process, or one such row for each process")
+    found = tuple(b._replace(item=as_array(evaluator, b.item)) for b in value.branches)
+    if len({(array_dimensions(b.item), item_sort(b.item), sym.is_padded(b.item)) for b in found}) > 1:
+        raise Unsupported("the items of an array differ in type", "give them one type")
+    return SymCollection(np.ndarray, found, vector=value.vector, padded=value.padded)
+
+
+def new_array(evaluator: Evaluator, source: Value, /, dtype: Value = None, *, copy: Value = smt.TRUE) -> Value:
+    """Evaluate `np.array(source)`."""
+    if copy is not smt.TRUE or not is_array(found := as_array(evaluator, source)):
+        raise Unsupported("numpy.array gets a single number, or need not copy", "pass a list, and leave out `copy`")
+    return map_array(found, lambda x: cast_item(x, sort_of_dtype(dtype) if dtype else x.sort))
+
+
+def elementwise(evaluator: Evaluator, function: Callable[..., Value], *operands: Value) -> Value:
+    """Apply a function to the items at each position. An operand with fewer dimensions is repeated."""
+    dimensions = max(map(array_dimensions, operands))
+    if not dimensions:
+        return function(*operands)
+    form, found = next(x for x in operands if array_dimensions(x) == dimensions), []
+    for i, branch in enumerate(one.freshen() for one in form.branches):
+        items = [item_like(evaluator, x, form, i, branch) if array_dimensions(x) == dimensions else x for x in operands]
+        found.append(branch._replace(item=elementwise(evaluator, function, *items)))
+    return replace(form, branches=tuple(found))
+
+
+def item_like(evaluator: Evaluator, array: SymCollection, form: SymCollection, i: int, branch: sym.Branch) -> Value:
+    """Return the item of an array at the position of `branch`, the branch number i of the array `form`."""
+    if len(array.branches) == len(form.branches):
+        bound, test, item, _ = array.branches[i]
+        if [x.sort for x in bound] == [x.sort for x in branch.bound]:
+            names = dict(zip(bound, branch.bound, strict=True))
+            if is_valid(smt.implies(evaluator.path, smt.eq(smt.substitute(test, names), branch.test))):
+                return sym.substitute(item, names)
+    raise Unsupported("two arrays may differ in length", "select the same positions of both, or use whole arrays")
+
+
+def require_no_boolean(evaluator: Evaluator, value: Value, use: str) -> None:
+    """Refuse a Boolean in a model with arrays, for a `use` in which NumPy's do not behave as 0 and 1."""
+    value = value.value if isinstance(value, sym.Maybe) else value
+    if evaluator.translation.uses_arrays and isinstance(value, Term) and value.sort == smt.BOOL:
+        raise Unsupported(f"a Boolean, which may be NumPy's, is {use}", "put int(...) around it")
+
+
+def to_index(evaluator: Evaluator, value: Value, use: str) -> Term:
+    """Convert a value as Python's `__index__` does, which NumPy's Booleans lack."""
+    require_no_boolean(evaluator, value, use)
+    return sym.to_int(value)
+
+
+def require_no_boolean_arithmetic(evaluator: Evaluator, op: type[ast.operator], a: Value, b: Value) -> None:
+    """Refuse `a op b` for two Booleans, and `-b` for one, in a model with arrays: for NumPy, True + True is True."""
+    is_bool = [isinstance(x, Term) and x.sort == smt.BOOL for x in (a, b)]
+    is_negation = op is ast.Sub and a is smt.ZERO and is_bool[1]
+    if evaluator.translation.uses_arrays and op not in (ast.BitAnd, ast.BitOr) and (all(is_bool) or is_negation):
+        raise Unsupported("Booleans, which may be NumPy's, are used in arithmetic", "put int(...) around them")

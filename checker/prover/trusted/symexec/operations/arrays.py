@@ -1,0 +1,261 @@
+"""Indexing, assignment, operators and methods of NumPy arrays. `array_values` says how an array is represented.
+
+    V <= W          the array whose item for process p is V(p) <= W(p)
+    V[mask]         the items V(p) for which mask(p) holds
+    V[mask] = 0     the contents of V become `0 if mask(p) else V(p)`
+
+Each row of a matrix is an object of its own (see `values.heap`), so `M[i]` is the row itself, as NumPy's view is. Any
+other view, such as a column, cannot be changed, and becomes unreadable when its array changes.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..rewrite_advice import ARRAY_ADVICE
+from ..values import SymCollection, SymTuple, Value, is_array
+from ..values.heap import Sharing, find_sites, forget_origins
+from .array_values import (
+    WHOLE,
+    Span,
+    array_dimensions,
+    array_indexes,
+    as_array,
+    cast_item,
+    elementwise,
+    item_like,
+    item_sort,
+    map_array,
+    new_array,
+)
+from .copying import shallow_copy
+from .dicts import get_or_default
+from .iteration import map_items
+from .objects import SET_ITEM, set_contents
+from .sequences import sequence_item
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def array_item(evaluator: Evaluator, value: SymCollection, index: Value) -> Value:
+    """Evaluate `value[index]` for an array."""
+    index = evaluator.unwrap(index)
+    if isinstance(index, Term) and index.sort == smt.INT:
+        return _as_whole_view(sequence_item(evaluator, value, index))
+    if isinstance(index, Span):
+        return evaluator.get_slice(value, index.start, index.stop)
+    if is_array(index) and item_sort(index) == smt.BOOL:
+        return select_items(evaluator, value, index)
+    if _is_pair(value, index):
+        row, column = index.items
+        if isinstance(row, Term):
+            return evaluator.item(evaluator.item(value, row), column)
+        if isinstance(row, Span) and isinstance(column, Term):
+            return evaluator.item(_view(evaluator, value, _column(evaluator, value, column)), row)
+    is_list = sym.is_a(index, list, range) and isinstance(index, SymCollection) and array_dimensions(value) == 1
+    if is_list and (index.vector or index.by_variables) and _are_integers(index):
+        return SymCollection(np.ndarray, map_items(evaluator, index, partial(evaluator.item, value)).branches)
+    what = f"an array is indexed with {sym.describe(index)}"
+    raise Unsupported(what, "index it with numbers, `:`, or an array of Booleans")
+
+
+def slice_array(evaluator: Evaluator, value: Value, start: Term | None, stop: Term | None) -> Value:
+    """Evaluate `value[start:stop]`, which for an array is a view."""
+    if start is stop is None:
+        return _as_whole_view(value)
+    if value.padded and start is smt.ONE and stop is None:
+        return _view(evaluator, value, sym.unpad(value).rest)
+    size = evaluator.length(value)
+    first, end = (
+        smt.ite(smt.lt(x, smt.ZERO), smt.arithmetic("+", size, x), x) for x in (start or smt.ZERO, stop or size)
+    )
+    mask = map_array(array_indexes(value), lambda i: smt.and_(smt.le(first, i), smt.lt(i, end)))
+    return _view(evaluator, value, select_items(evaluator, value, mask))
+
+
+def select_items(evaluator: Evaluator, array: SymCollection, mask: Value) -> SymCollection:
+    """Evaluate `array[mask]`, as a copy."""
+    if array_dimensions(mask) != 1:
+        raise Unsupported("a mask has two dimensions", "use np.where")
+    found = []
+    for i, branch in enumerate(forget_origins(array).branches):
+        found.append(branch._replace(test=smt.and_(branch.test, item_like(evaluator, mask, array, i, branch))))
+    return SymCollection(np.ndarray, tuple(found))
+
+
+def _column(evaluator: Evaluator, matrix: SymCollection, index: Value) -> Value:
+    return replace(matrix, branches=tuple(b._replace(item=evaluator.item(b.item, index)) for b in matrix.branches))
+
+
+def transpose_array(evaluator: Evaluator, matrix: SymCollection) -> Value:
+    """Return the contents of `matrix.T`."""
+    if not all(sym.is_vector(x) or sym.is_padded(x) for x in (matrix, matrix.branches[-1].item)):
+        raise Unsupported("a part of a matrix is transposed", "transpose the whole matrix")
+    return map_array(array_indexes(matrix.branches[-1].item), partial(_column, evaluator, matrix))
+
+
+def array_attribute(evaluator: Evaluator, array: SymCollection, name: str) -> Value:
+    """Evaluate `array.T` or `array.shape`."""
+    if name == "shape":
+        return sym.tuple_of(
+            evaluator.length(array),
+            *(array_attribute(evaluator, b.item, name).items[0] for b in array.branches[-1:] if is_array(b.item)),
+        )
+    return (
+        _view(evaluator, array, transpose_array(evaluator, array))
+        if array_dimensions(array) == 2
+        else _as_whole_view(array)
+    )
+
+
+def _view(evaluator: Evaluator, owner: Value, contents: Value) -> Value:
+    """Return the contents as objects that cannot be changed, and become unreadable when the owner changes."""
+    places = ("a view of an array", "a view of an array[...]")
+    ancestors = frozenset(ancestor for site in find_sites(owner) for ancestor in site.ancestors)
+    sharing = Sharing(dict.fromkeys(places, ancestors), frozenset(places))
+    view = evaluator.track(forget_origins(contents), sharing, places[0])
+    for site in find_sites(view):
+        site.is_view = True
+    return view
+
+
+def _as_whole_view(array: Value) -> Value:
+    """Return the array itself for a new object that shares all its contents, such as `array[:]` or a row."""
+    for origin in sym.origins_of(array) if is_array(array) else ():
+        if origin.site:
+            origin.site.has_twins = True
+    return array
+
+
+def apply_ufunc(
+    evaluator: Evaluator, operator: Callable[..., Value], a: Value, b: Value, /, out: Value = None
+) -> Value:
+    """Apply an operator on two numbers item by item, as NumPy's universal functions do; store the result in `out`."""
+    result = elementwise(evaluator, operator, as_array(evaluator, a), as_array(evaluator, b))
+    if out is None:
+        return result
+    _store_result(evaluator, out, WHOLE, result)
+    return evaluator.resolve(out)
+
+
+def compare_arrays(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Value:
+    """Evaluate a comparison such as `a <= b` item by item."""
+    return apply_ufunc(evaluator, partial(evaluator.compare, op), a, b)
+
+
+def invert_mask(mask: Value) -> Value:
+    """Evaluate `~mask`."""
+    if not is_array(mask) or item_sort(mask) != smt.BOOL:
+        raise Unsupported(f"~ is applied to {sym.describe(mask)}", "use it on arrays of Booleans, and `not` elsewhere")
+    return map_array(mask, smt.not_)
+
+
+def set_array_item(evaluator: Evaluator, owner: Value, key: Value, value: Value) -> None:
+    """Execute `owner[key] = value`. An array copies the numbers, and keeps its rows."""
+    value = map_array(as_array(evaluator, value), lambda x: cast_item(x, item_sort(owner)))
+    if array_dimensions(owner) == 1:
+        return set_contents(evaluator, owner, _with_items(evaluator, owner, key, value), SET_ITEM)
+    row, column = key.items if _is_pair(owner, key) else (key, WHOLE)
+    if isinstance(row, Term):
+        return evaluator.set_item(evaluator.item(owner, row), column, value)
+    if not isinstance(row, Span) or row.start or row.stop:
+        raise Unsupported("some rows of a matrix are assigned at once", "assign each row in a `for` loop")
+    selected = owner if column is WHOLE else _column(evaluator, owner, column)
+    if array_dimensions(value) > array_dimensions(selected):
+        raise Unsupported("a matrix is assigned to a column", "assign a vector")
+    rows = elementwise(evaluator, lambda _, new: new, selected, value)
+    evaluator.call(_set_rows, [owner, column, forget_origins(rows)], {})
+    return None
+
+
+def _with_items(evaluator: Evaluator, array: SymCollection, key: Value, value: Value) -> Value:
+    """Return a one-dimensional array after `array[key] = value`."""
+    indexes = array_indexes(array)
+    if sym.is_a(key, list) and isinstance(value, Term) and _are_integers(key):  # in any order, and with repetitions
+        positions = map_items(evaluator, key, partial(evaluator.item, indexes))
+    else:
+        positions = evaluator.item(indexes, key)
+    if array_dimensions(value) > (0 if sym.is_a(key, list, range) else array_dimensions(positions)):
+        raise Unsupported("an array is assigned to single items of another", "assign a number to each item")
+    if isinstance(positions, Term):
+        return elementwise(evaluator, lambda i, old: smt.ite(smt.eq(i, positions), value, old), indexes, array)
+    if isinstance(value, Term):
+        return elementwise(evaluator, lambda i, old: smt.ite(sym.contains(positions, i), value, old), indexes, array)
+    if positions is indexes:
+        return elementwise(evaluator, lambda _, new: new, array, value)
+    pairs = elementwise(evaluator, sym.tuple_of, positions, value)
+    return elementwise(evaluator, lambda i, old: get_or_default(pairs, i, old), indexes, array)
+
+
+def _set_rows(matrix: Any, key: Any, rows: Any) -> None:
+    """Reimplement `matrix[:, key] = rows`, as code that the evaluator can execute."""
+    for i in range(len(matrix)):
+        matrix[i][key] = rows[i]
+
+
+def _store_result(evaluator: Evaluator, target: Value, key: Value, result: Value) -> None:
+    """Store the result of an operation in place. NumPy then refuses to turn numbers into Booleans."""
+    if not is_array(target) or (item_sort(target), item_sort(result)) == (smt.BOOL, smt.INT):
+        raise Unsupported(f"numbers are stored in {sym.describe(target)} that is not of numbers", "assign the result")
+    evaluator.set_item(target, key, result)
+
+
+def augment_items(evaluator: Evaluator, array: Value, key: Value, op: type[ast.operator], operand: Value) -> None:
+    """Execute `array[key] op= operand`."""
+    row, column = key.items if _is_pair(array, key) and isinstance(key.items[0], Term) else (None, key)
+    if row is not None:
+        augment_items(evaluator, evaluator.item(array, row), column, op, operand)
+    elif sym.is_a(key, list) and array_dimensions(array) == 1 and isinstance(operand, Term) and _are_integers(key):
+        # NumPy changes an item once, however often the list names it.
+        positions = map_items(evaluator, key, partial(evaluator.item, indexes := array_indexes(array)))
+        augment_items(evaluator, array, map_array(indexes, partial(sym.contains, positions)), op, operand)
+    else:
+        _store_result(evaluator, array, key, evaluator.binary(op, evaluator.item(array, key), operand))
+
+
+REDUCTIONS = ("all", "any", "sum", "max", "min")
+
+
+def call_array_method(
+    evaluator: Evaluator, value: Value, name: str, args: list[Value], keywords: dict[str, Value]
+) -> Value:
+    """Evaluate `value.name(*args, **keywords)` for an array."""
+    if name in REDUCTIONS:
+        return evaluator.call(vars(np)[name], [value, *args], keywords)
+    match name, args, keywords:
+        case "copy", [], {} if not keywords:
+            return shallow_copy(evaluator, value)
+        case "astype", [dtype], {} if not keywords:
+            return new_array(evaluator, value, dtype)
+        case "tolist", [], {} if not keywords:
+            return _to_list(value)
+        case "fill", [Term() as number], {} if not keywords:
+            return evaluator.set_item(value, WHOLE, number)
+    raise Unsupported(f"the method {name} of an array is used", ARRAY_ADVICE)
+
+
+def _to_list(value: Value) -> Value:
+    if not is_array(value):
+        return value
+    return replace(value, kind=list, branches=tuple(b._replace(item=_to_list(b.item)) for b in value.branches))
+
+
+def _are_integers(items: Value) -> bool:
+    return all(isinstance(b.item, Term) and b.item.sort == smt.INT for b in sym.branches(items))
+
+
+def _is_pair(array: Value, index: Value) -> bool:
+    return (
+        array_dimensions(array) == 2 and isinstance(index, SymTuple) and index.kind is tuple and len(index.items) == 2
+    )

@@ -1,0 +1,48 @@
+"""`copy.copy` and `copy.deepcopy` of collections and records.
+
+A mutable symbolic value has `origins`, which say which object it is (see `values.heap`). A copy has the same contents
+without these origins, and so is a new object:
+
+    copy.copy(M)        a new list, whose rows are still those of M
+    copy.deepcopy(M)    a new list with new rows
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from .. import values as sym
+from ..errors import Unsupported
+from ..values import Value
+from ..values.heap import Sharing, find_sites, forget_origins
+from ..values.preconditions import require_data
+from .array_values import map_array
+from .dicts import default_value, is_defaultdict
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def shallow_copy(evaluator: Evaluator, value: Value, /) -> Value:
+    """Evaluate `copy.copy(value)`."""
+    if sym.is_array(value):
+        return map_array(value, lambda x: x)
+    value = evaluator.unwrap(value)
+    require_data(value, "copied")
+    if sym.is_a(value, object, sym.Keys):
+        raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
+    if is_defaultdict(value) and sym.is_mutable(default_value(value.default)):  # reading may have added to it
+        raise Unsupported("a shallow copy of a defaultdict shares its values", "use copy.deepcopy")
+    return sym.with_origins(value, ())
+
+
+def deep_copy(evaluator: Evaluator, value: Value, /) -> Value:
+    """Evaluate `copy.deepcopy(value)`. Parts that share an object do so in the copy too."""
+    if sym.is_array(value):  # the copy of a view is an array of its own
+        return shallow_copy(evaluator, value)
+    require_data(value, "copied")
+    if any(site.is_view and not sym.is_mutable(*site.initial.values()) for site in find_sites(value)):
+        raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
+    _, line = evaluator.location
+    name = f"the copy from line {line}"
+    return evaluator.track(forget_origins(value), Sharing().widen({name: value}, evaluator.path, overlaps=False), name)

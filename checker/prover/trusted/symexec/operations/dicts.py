@@ -1,0 +1,188 @@
+"""Building dicts and looking up their keys, also for `Counter` and `defaultdict`.
+
+A dict is a collection of pairs (key, value), given by *branches*: comprehensions `item for bound if test`. For
+`d = {p: V[p] for p in processes if ready[p]}`:
+
+    d[k]           V(k), with the proof obligation ready(k)
+    d.get(k, 0)    V(k) if ready(k) else 0
+    d[k] = x       the pair (k, x), and the old pairs whose key is not k
+
+A dict whose keys are fixed strings is a record (`SymTuple`) instead, so that its values can have different types.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..encoding.cells import deduplicate
+from ..encoding.shape_inference import infer_shape
+from ..encoding.shapes import Entries, arbitrary_value
+from ..errors import MissingShape, Unsupported
+from ..introspection.classes import field_names, is_dict_record
+from ..values import Branch, SymCollection, SymTuple, Value
+from ..values.heap import as_constant, find_ancestors
+from ..values.item_order import begins_with_variables, leaves
+from ..values.preconditions import require_hashable, require_one_type
+from .iteration import empty_collection, to_set, unpack
+from .objects import view_of
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+UNKNOWN_KEYS = "keys that were read"
+"""The prefix of the predicates that stand for the keys which reading has added to a defaultdict."""
+
+
+def is_counter(value: Value) -> bool:
+    """Return whether the value is a Counter."""
+    return isinstance(value, SymCollection) and value.default is not None and value.default.kind is Counter
+
+
+def is_defaultdict(value: Value) -> bool:
+    """Return whether the value is a defaultdict."""
+    return isinstance(value, SymCollection) and value.default is not None and value.default.kind is defaultdict
+
+
+def default_value(default: sym.Default) -> Value:
+    """Return a new value for a missing key."""
+    if isinstance(default.value, sym.PerProcess):
+        zeros = sym.vector(default.value.kind, lambda p: smt.ZERO)
+        return sym.pad(smt.ZERO, zeros) if default.value.is_padded else zeros
+    return default.value if isinstance(default.value, Term) else empty_collection(default.value)
+
+
+def lookup_key(mapping: SymCollection, key: Value) -> list[tuple[Term, Value]]:
+    """Return the cases in which a dict has the key, each with the value."""
+    require_hashable(key)
+    entries = sym.find_by_key(mapping, lambda item: sym.equal(sym.key_of(item), key))
+    return [(test, sym.value_of(item)) for test, item in entries]
+
+
+def get_or_default(mapping: SymCollection, key: Value, default: Value) -> Value:
+    """Evaluate `mapping.get(key, default)`."""
+    return sym.merge_cases([*lookup_key(mapping, key), (smt.TRUE, default)])
+
+
+def to_dict(evaluator: Evaluator, value: Value) -> SymCollection:
+    """Evaluate `dict(value)`."""
+    value = with_all_keys(evaluator, value)
+    if isinstance(value, SymCollection) and value.kind is dict:
+        return replace(value)
+    if isinstance(value, sym.Maybe):
+        return to_dict(evaluator, evaluator.unwrap(value))
+    found = evaluator.members(value)
+    if hasattr(found.kind, "keys"):
+        what = f"{sym.describe(found)} has the attribute keys, and is made into a dict"
+        raise Unsupported(what, "pass a plain tuple")
+    pairs = tuple(_key_and_value(evaluator, branch) for branch in sym.unordered_branches(found))
+    if isinstance(found, SymCollection):
+        if len(pairs) == 1 and pairs[0].bound == pairs[0].item.items[:1] and pairs[0].bound[0].sort == smt.BOOL:
+            # There is a value for False and one for True, and these may be steps.
+            return SymCollection(dict, pairs, distinct=True)
+        # Two pairs with one key must usually be equal. Not so if they are sorted by the key and then by the last
+        # variable: Python keeps the last pair, and `deduplicate` the one with the greatest number.
+        keys = [b._replace(bound=b.bound[:-1], item=sym.key_of(b.item)) for b in pairs]
+        numeric = all(isinstance(x, Term) for b in keys for x in leaves(b.item))
+        last_wins = numeric and found.by_variables and begins_with_variables(keys)  # as in `deduplicate`
+        return deduplicate(SymCollection(dict, pairs), (lambda *_: None) if last_wins else evaluator.require)
+    result = SymCollection(dict, ())
+    for one in pairs:
+        result = merge_dicts(evaluator, result, SymCollection(dict, (one,)))
+    return result
+
+
+def _key_and_value(evaluator: Evaluator, branch: Branch) -> Branch:
+    with evaluator.assuming(branch.test):
+        key, value = unpack(evaluator, branch.item, 2)
+    require_hashable(key)
+    return branch._replace(item=sym.tuple_of(key, value))
+
+
+def merge_dicts(evaluator: Evaluator, old: SymCollection, new: SymCollection) -> SymCollection:
+    """Evaluate `{**old, **new}`."""
+    old, new = replace(old), replace(new)  # as plain dicts
+    require_one_type(to_set(evaluator, old), to_set(evaluator, new))
+    added = tuple(sym.branches(new))
+    union = SymCollection(dict, added + sym.drop_branches(old, lambda item: sym.contains(new, sym.key_of(item))))
+    return deduplicate(union, evaluator.require) if any(b.bound for b in union.branches) else union
+
+
+def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> Value:
+    """Return a dict as a collection with all its keys; any other value as it is.
+
+    Reading a defaultdict adds a key, and is not modelled as a change. So any key may be there with the default.
+    `is_kept` says that the result replaces the defaultdict's contents.
+    """
+    if isinstance(value, SymTuple) and is_dict_record(value.kind):
+        pairs = map(sym.tuple_of, field_names(value.kind), value.items)
+        return SymCollection(dict, tuple(Branch((), smt.TRUE, pair) for pair in pairs))
+    if not is_defaultdict(value) or not value.branches:
+        return value
+    keys = tuple(b._replace(item=sym.key_of(b.item)) for b in value.branches)
+    shape = infer_shape(to_set(evaluator, SymCollection(object, keys)))
+    assert isinstance(shape, Entries)
+    # An unknown set stands for the keys that reading has added. Those that are not stored have the default.
+    (extra,) = arbitrary_value(
+        shape, f"{UNKNOWN_KEYS} {evaluator.translation.next_serial(UNKNOWN_KEYS)}", evaluator.loop_variables
+    ).branches
+    test = smt.and_(extra.test, smt.not_(sym.contains(value, extra.item)))
+    default = as_constant(default_value(value.default)) if is_kept else missing_item(evaluator, value)
+    entries = SymCollection(dict, (*value.branches, Branch(extra.bound, test, sym.tuple_of(extra.item, default))))
+    found = sym.with_default(deduplicate(entries, evaluator.require), value.default)
+    evaluator.all_keys |= dict.fromkeys(find_ancestors(value), found)
+    return found
+
+
+def _item_or_default(evaluator: Evaluator, mapping: SymCollection, key: Value) -> Value:
+    """Evaluate `mapping[key]` for a Counter or a defaultdict, without adding the key."""
+    assert mapping.default
+    if is_defaultdict(mapping):  # `with_all_keys` takes the type of the keys that were read from the other keys
+        keys = SymCollection(set, tuple(b._replace(item=sym.key_of(b.item)) for b in mapping.branches))
+        wider = replace(keys, branches=(*keys.branches, Branch((), smt.TRUE, key)))
+        if infer_shape(keys) != infer_shape(wider):
+            evaluator.require(smt.FALSE, "a defaultdict is read only with the type of keys that are assigned in it")
+        for site in find_ancestors(mapping) & evaluator.iterated_dicts.keys():
+            evaluator.require(
+                sym.contains(evaluator.iterated_dicts[site], key), "reading adds no key to the dict of the loop"
+            )
+        is_mutable = sym.is_mutable(default_value(mapping.default))
+        if is_mutable and mapping.branches and is_valid(smt.implies(evaluator.path, sym.contains(mapping, key))):
+            return sym.merge_cases(lookup_key(mapping, key))
+    return sym.merge_cases([*lookup_key(mapping, key), (smt.TRUE, missing_item(evaluator, mapping))])
+
+
+def missing_item(evaluator: Evaluator, mapping: SymCollection) -> Value:
+    """Return the value of a missing key. If mutable, it is not stored, and so can be read only for now."""
+    assert mapping.default
+    value = default_value(mapping.default)
+    return view_of(evaluator, mapping, value) if sym.is_mutable(value) else value
+
+
+def dict_item(evaluator: Evaluator, mapping: Value, key: Value) -> Value:
+    """Evaluate `mapping[key]`."""
+    if isinstance(mapping, SymTuple):  # its keys are fixed strings
+        if type(key) is str and key in field_names(mapping.kind):
+            return mapping.items[field_names(mapping.kind).index(key)]
+        mapping = with_all_keys(evaluator, mapping)
+    if mapping.default:
+        return _item_or_default(evaluator, mapping, key)
+    cases = lookup_key(mapping, key)
+    has_key = smt.or_(*(test for test, _ in cases))
+    evaluator.raise_unless(has_key, KeyError, key)
+    evaluator.require(has_key, "the dict has the key")
+    if not cases:
+        raise MissingShape("a key is looked up in a dict that is empty", "use .get(key, default)")
+    return sym.merge_cases(cases)
+
+
+def dict_with_item(evaluator: Evaluator, mapping: SymCollection, key: Value, value: Value) -> SymCollection:
+    """Return the dict after `mapping[key] = value`."""
+    entry = SymCollection(dict, (Branch((), smt.TRUE, sym.tuple_of(key, value)),))
+    return sym.with_default(merge_dicts(evaluator, mapping, entry), mapping.default)

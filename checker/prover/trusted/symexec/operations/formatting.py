@@ -1,0 +1,175 @@
+"""Formatted strings: f-strings, `str`, `format`, `%` and `join`.
+
+No step depends on such a text, so it gets no contents. It is a `FormattedString`, which can only be printed, logged,
+formatted again or made the name of a step. What matters is that formatting raises no error and changes nothing:
+
+    f"got {packet}"     executes the `__repr__` and `__str__` of each part of the packet (see `implicit_calls`)
+    f"{count}"          requires that the number stays within the digits that `str` accepts (see `magnitudes`)
+"""
+
+from __future__ import annotations
+
+import re
+import string
+from types import FunctionType
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...smt.terms import Term
+from .. import magnitudes
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names, find_field_formatters, find_formatters, has_own_formatting
+from ..values import EnumWord, SymCollection, SymString, SymTuple, Value, components, possible_words
+from ..values.constants import to_symbolic
+from ..values.preconditions import is_number, is_string, require_data
+from ..values.scopes import CAUGHT_ERROR, Slice, StarArgument
+from .dicts import is_counter
+from .implicit_calls import call_implicitly, require_within
+from .iteration import iterate, map_items
+from .records import STEP_NAME
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+_LONG_NUMBER = re.compile(r"\d{5}")
+"""A width or a precision that is so large that formatting may fail for lack of memory."""
+
+
+def format_tracked(evaluator: Evaluator, values: list[Value]) -> sym.FormattedString:
+    """Return a string that shows the values, in any way. Raises Unsupported if that may have an effect."""
+    for value in values:
+        if isinstance(value, StarArgument | Slice):
+            evaluator.format_values([value.items if isinstance(value, StarArgument) else value.items()])
+        elif isinstance(value, Term):
+            require_within(evaluator, value, magnitudes.text_limit())
+        elif isinstance(value, SymCollection):
+            _format_collection(evaluator, value)
+        elif isinstance(value, sym.Maybe):
+            with evaluator.assuming(value.test):
+                evaluator.format_values([value.value])
+        elif isinstance(value, SymTuple):
+            _format_record(evaluator, value)
+        elif isinstance(value, str | SymString):
+            for word in possible_words(value):
+                if isinstance(word, EnumWord):
+                    _format_member(evaluator, word)
+        elif value is CAUGHT_ERROR:
+            _format_error(evaluator)
+        elif not isinstance(value, sym.FormattedString) and value not in (STEP_NAME, sym.LOGGER):
+            require_data(value, "formatted")
+    return sym.FormattedString()
+
+
+def _format_collection(evaluator: Evaluator, items: SymCollection) -> None:
+    if not is_plainly_formatted(items):
+        what = f"formatting {sym.describe(items)} may run code of the model"
+        raise Unsupported(what, "format a plain list or dict with its items")
+    map_items(evaluator, items, lambda item: evaluator.format_values([item]))
+
+
+def _format_record(evaluator: Evaluator, record: SymTuple) -> None:
+    _run_formatters(evaluator, record.kind, record)
+    fields = dict(zip(field_names(record.kind), record.items, strict=False))
+    for name, function in find_field_formatters(record.kind):
+        evaluator.format_values([call_implicitly(evaluator, function, [fields[name]], f"the repr function of {name}")])
+    evaluator.format_values(list(record.items))
+
+
+def _format_member(evaluator: Evaluator, word: EnumWord) -> None:
+    _run_formatters(evaluator, type(word.member), word)
+    if type(value := word.member.value) not in (float, bytes, object):  # the standard `__repr__` shows the value
+        evaluator.format_values([to_symbolic(value)])
+
+
+def _format_error(evaluator: Evaluator) -> None:
+    """Format the exception that is being handled. It is not known which one that is, or under what condition."""
+    for argument in map(evaluator.resolve, list(evaluator.heap.error_arguments)):
+        if any(isinstance(part, SymTuple) and has_own_formatting(part.kind) for part in components(argument)):
+            what = "an exception is formatted that may hold an object with its own __repr__ or __str__"
+            raise Unsupported(what, "leave the exception out of the text")
+        evaluator.format_values([] if argument is CAUGHT_ERROR else [argument])
+
+
+def _run_formatters(evaluator: Evaluator, kind: type, value: Value) -> None:
+    for method in find_formatters(kind):
+        what = f"__repr__ or __str__ of {kind.__name__}"
+        if not isinstance(method, FunctionType):
+            raise Unsupported(f"{what} is no plain method", "define it with `def`")
+        if not is_string(call_implicitly(evaluator, method, [value], what)):
+            raise Unsupported(f"{what} returns no string", "return one")
+
+
+def is_plainly_formatted(items: SymCollection) -> bool:
+    """Return whether formatting a collection only formats its items. A Counter sorts them, and NumPy has options."""
+    if is_counter(items):
+        return all(isinstance(sym.value_of(branch.item), Term) for branch in items.branches)
+    return not sym.is_array(items) or not any(map(np.get_printoptions().get, ("formatter", "override_repr")))
+
+
+def format_field(evaluator: Evaluator, value: Value, specification: str) -> Value:
+    """Evaluate `format(value, specification)`. Only numbers and strings take a specification, such as ">3"."""
+    sample = 0 if is_number(value) else "" if is_string(value) else None
+    is_risky = specification.endswith("c") or _LONG_NUMBER.search(specification)
+    try:
+        fits = not is_risky and format(sample, specification) is not None
+    except (TypeError, ValueError):
+        fits = False
+    if not fits:
+        raise Unsupported(f"{sym.describe(value)} is formatted with :{specification}", "leave that part out")
+    if specification.endswith(tuple("eEfFgG%")):
+        require_within(evaluator, value, magnitudes.FLOAT)
+    return evaluator.format_values([value])
+
+
+def _format_string(evaluator: Evaluator, template: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Evaluate `template.format(*args, **keywords)`. It cannot fail if each field is plain and has an argument."""
+    known_arguments = [arg for arg in args if not isinstance(arg, StarArgument)]
+    try:
+        fields = [one for _, *one in string.Formatter().parse(template) if one[0] is not None]
+        is_plain = all(re.fullmatch(r"\w*", name or "") and not specification for name, specification, _ in fields)
+        if is_plain:
+            template.format(*[""] * len(known_arguments), **dict.fromkeys(keywords, ""))
+    except (LookupError, AttributeError, TypeError, ValueError):
+        is_plain = False
+    if not is_plain:
+        raise Unsupported("this use of format is not understood", "write an f-string")
+    return evaluator.format_values([*args, *keywords.values()])
+
+
+def _join(evaluator: Evaluator, parts: Value) -> Value:
+    if not all(is_string(branch.item) for branch in sym.branches(iterate(evaluator, parts))):
+        raise Unsupported("join gets items that are no strings", "write separator.join(map(str, items))")
+    return sym.FormattedString()
+
+
+def call_string_method(
+    evaluator: Evaluator, text: str, name: str, args: list[Value], keywords: dict[str, Value]
+) -> Value:
+    """Evaluate `text.format(...)` or `text.join(...)`."""
+    if name == "format":
+        return _format_string(evaluator, text, args, keywords)
+    if name != "join" or len(args) != 1 or keywords:
+        raise Unsupported(f"the method {name} of a string is used in this way", "write an f-string")
+    return _join(evaluator, *args)
+
+
+def format_with_percent(evaluator: Evaluator, template: str, operand: Value) -> Value:
+    """Evaluate `template % operand`. Raises Unsupported unless each value evidently fits its conversion."""
+    if isinstance(operand, sym.Untracked) and operand.kind in (object, tuple):  # a tuple gives one value for each item
+        raise operand.error()
+    is_compound = isinstance(operand, SymTuple | SymCollection | sym.Maybe | Slice)
+    values = None  # their number is unknown
+    if isinstance(operand, SymTuple) and issubclass(operand.kind, tuple):
+        values = operand.items
+    elif not is_compound or sym.is_a(operand, list, *sym.SETS):
+        values = (operand,)
+    conversions = [one[1] for one in re.finditer(r"%%|%-?\d{0,4}(.?)", template) if one[0] != "%%"]
+    fits = values is not None and len(values) == len(conversions)
+    for conversion, value in zip(conversions, values or (), strict=False):
+        fits = fits and (conversion in ("s", "r") or (conversion == "d" and is_number(value)))
+    if not fits:
+        raise Unsupported("the template of % is not known to fit its values", "write an f-string")
+    return evaluator.format_values([operand])

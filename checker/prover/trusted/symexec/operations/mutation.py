@@ -1,0 +1,148 @@
+"""Changes of lists, deques, sets and dicts in place: by a method, by an assignment to an item, or by an operator.
+
+    seen.add(x)     the contents of `seen` become seen | {x}
+    clock[k] = t    the contents of `clock` become "t at index k, and the old item elsewhere"
+    out += more     as `out.extend(more)`
+
+Each function computes the new contents, and `set_contents` stores them where every name of the object sees them (see
+`objects`). An `Unreadable` is a value whose contents are not known, such as a list while a loop appends to it.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import deque
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ...smt import terms as smt
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names, is_dict_record
+from ..values import SymCollection, SymTuple, Unreadable, Value
+from ..values.heap import find_ancestors
+from ..values.scopes import OneShotIterator
+from .collection_methods import APPENDING_METHODS, MUTATING_METHODS, call_reading_method, contents_after
+from .dicts import default_value, get_or_default, is_counter, is_defaultdict, with_all_keys
+from .iteration import iterate, map_items
+from .objects import SET_ITEM, set_contents, write_only_contents
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def call_collection_method(
+    evaluator: Evaluator, value: Value, name: str, args: list[Value], keywords: dict[str, Value]
+) -> Value:
+    """Evaluate `value.name(*args, **keywords)` for a built-in collection, and store any change of it."""
+    if isinstance(value, Unreadable) and name in APPENDING_METHODS:
+        value = write_only_contents(evaluator, value)
+    if isinstance(value, Unreadable):
+        raise value.error
+    if name in MUTATING_METHODS:
+        _require_independent(value, *args)
+    if name == "sort" and sym.is_a(value, list) and not args and keywords.keys() <= {"key", "reverse"}:
+        set_contents(evaluator, value, evaluator.call(sorted, [value], keywords))
+        return None
+    if name in ("update", "subtract") and is_counter(value) and len(args) == 1 and not keywords:
+        return _update_counter(evaluator, value, args[0], adds=name == "update")
+    if name in MUTATING_METHODS and not keywords:
+        return _call_mutating_method(evaluator, value, name, args)
+    return call_reading_method(evaluator, value, name, args, keywords)
+
+
+class ReadsTarget(Unsupported):
+    """A method such as `extend` gets an iterator that reads the collection."""
+
+
+def _call_mutating_method(evaluator: Evaluator, value: Value, name: str, args: list[Value]) -> Value:
+    """Change a collection in place, and return the result of the method."""
+    match name, args:
+        case "update", [other] if is_dict_record(value.kind) and is_dict_record(getattr(other, "kind", None)):
+            for key, item in zip(field_names(other.kind), other.items, strict=True):
+                evaluator.set_item(value, key, item)
+            return None
+    is_keyed = name in ("pop", "setdefault") and sym.is_a(value, dict)
+    before = with_all_keys(evaluator, value, is_kept=True) if is_keyed else value
+    set_contents(evaluator, value, after := contents_after(evaluator, before, name, args), name)
+    if name == "setdefault":
+        return evaluator.item(replace(after), args[0])
+    if is_keyed and len(args) == 2:
+        key, default = args
+        try:
+            return get_or_default(before, key, default)
+        except Unsupported as error:  # as for `pop(key, None)`, whose result is seldom used
+            return Unreadable(error)
+    return evaluator.item(replace(before), args[0] if args else smt.ZERO) if name.startswith("pop") else None
+
+
+def _update_counter(evaluator: Evaluator, counter: SymCollection, other: Value, adds: bool) -> Value:
+    """Execute `counter.update(other)` or `counter.subtract(other)`, for a dict of counts or for single keys."""
+    other = with_all_keys(evaluator, evaluator.unwrap(other))
+    if sym.is_a(other, dict):
+        pairs = iterate(evaluator, evaluator.call_method(other, "items", [], {}))
+    else:
+        pairs = map_items(evaluator, iterate(evaluator, other), lambda key: sym.tuple_of(key, smt.ONE))
+    return evaluator.call(_add_counts, [counter, pairs, smt.constant(adds)], {})
+
+
+def _add_counts(counter: Any, pairs: Any, is_update: bool) -> None:
+    """Reimplement `Counter.update` and `Counter.subtract`, as code that the evaluator can execute."""
+    for key, count in pairs:
+        assert not isinstance(count, bool)  # an empty Counter would keep it as it is
+        counter[key] += count if is_update else -count
+
+
+def store_item(evaluator: Evaluator, owner: Value, key: Value, value: Value) -> None:
+    """Execute `owner[key] = value`."""
+    if not (isinstance(owner, SymTuple) and is_dict_record(owner.kind)):
+        set_contents(evaluator, owner, evaluator.with_item(owner, key, value), SET_ITEM)
+    elif type(key) is str and key in field_names(owner.kind):
+        evaluator.write(owner, field_names(owner.kind).index(key), value, "")
+    else:
+        raise Unsupported("a dict whose keys are strings gets another key", "give it all its keys where it is made")
+
+
+def delete_item(evaluator: Evaluator, owner: Value, key: Value) -> None:
+    """Execute `del owner[key]`."""
+    evaluator.call_method(owner, "pop", [key, None] if is_counter(owner) else [key], {})
+
+
+def change_collection(evaluator: Evaluator, target: Value, op: type[ast.operator], operand: Value) -> None:
+    """Execute `target op= operand` for a list, a deque, a set or a dict."""
+    _require_independent(target, operand := evaluator.unwrap(operand))
+    if isinstance(target, Unreadable):
+        target = write_only_contents(evaluator, target)
+        if (op, target.kind) not in ((ast.Add, list), (ast.Add, deque), (ast.BitOr, set)):
+            raise Unsupported("the loop removes what other iterations add", "use a comprehension")
+    if op is ast.Add and target.kind in (list, deque):
+        set_contents(evaluator, target, contents_after(evaluator, target, "extend", [operand]), "extend")
+    elif is_counter(target) and is_counter(operand):
+        set_contents(evaluator, target, evaluator.binary(op, target, operand))
+    elif op is ast.BitOr and target.kind is dict:
+        if is_counter(target):
+            raise Unsupported("|= is applied to a Counter and a dict", "put Counter(...) around the dict")
+        set_contents(evaluator, target, contents_after(evaluator, target, "update", [operand]))
+    elif target.kind is set and sym.is_a(operand, *sym.SETS):
+        set_contents(evaluator, target, evaluator.binary(op, target, operand), "update" if op is ast.BitOr else "")
+    else:
+        what = f"{sym.describe(target)} is changed in place by an operator, with {sym.describe(operand)}"
+        raise Unsupported(what, "assign a new value")
+
+
+def insert_default(evaluator: Evaluator, mapping: Value, key: Value) -> None:
+    """Add the key to a defaultdict of mutable values, unless it is there: the caller may change its value."""
+    if is_defaultdict(mapping) and sym.is_mutable(value := default_value(mapping.default)):
+        set_contents(
+            evaluator,
+            mapping,
+            contents_after(evaluator, mapping, "setdefault", [key, evaluator.track(value)]),
+            "setdefault",
+        )
+
+
+def _require_independent(target: Value, *operands: Value) -> None:
+    """Raise Unsupported if an operand is an iterator that reads the target: Python changes that after each item."""
+    for operand in (x.value if isinstance(x, sym.Maybe) else x for x in operands):
+        if isinstance(operand, OneShotIterator) and not operand.reads.isdisjoint(find_ancestors(target)):
+            raise ReadsTarget("an iterator reads the collection that it changes", "write a `for` loop, or use a list")

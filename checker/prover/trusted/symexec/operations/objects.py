@@ -1,0 +1,111 @@
+"""Stores changes of mutable objects, so that every name of an object sees them.
+
+A symbolic value never changes. The current contents of a mutable object are kept in a *slot*, a hidden variable, and
+each value has `origins` that say which object it is. A *site* is where objects are created (see `values.heap`).
+
+    log = state.log    # two names, one slot
+    log.add(x)         # `set_contents` stores `log | {x}` in the slot
+    x in state.log     # true, because a value is read again from its slot before it is used
+
+An `Unreadable` is a value whose contents are not known, such as a list while a loop appends to it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names, is_dict_record
+from ..values import Origin, SymTuple, Unreadable, Value
+from ..values.heap import LOST, Sharing, Site, Variables, Write, find_ancestors, merge_slot
+from ..values.preconditions import require_eager
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+SET_ITEM, RENEWED = "__setitem__", "renewed"
+"""The `how` of a Write by an assignment to an item, and of one by `renew`."""
+
+
+def write_slot(evaluator: Evaluator, target: Value, part: int, value: Value, how: str) -> None:
+    """Store a value in slot number `part` of the object `target`; `how` names the method for the log of writes."""
+    require_eager(sym.tuple_of(value))
+    if isinstance(value, sym.Transient):
+        raise Unsupported(f"{value.noun} is kept in an object", "keep numbers, lists, dicts and sets there")
+    evaluator.heap.write(target, part, value, how, evaluator.change_guard, evaluator.path, evaluator.memory)
+    for origin in target.origins:
+        _spend_iterators(evaluator, origin.site)
+
+
+def set_contents(evaluator: Evaluator, target: Value, contents: Value, how: str = "") -> None:
+    """Replace the contents of a collection. It keeps its class."""
+    contents = sym.with_origins(contents, (), getattr(target, "default", None))
+    evaluator.write(
+        target, 0, evaluator.heap.track_parts(contents, evaluator.memory, "an item", evaluator.loop_variables), how
+    )
+
+
+def set_attribute(evaluator: Evaluator, owner: Value, name: str, value: Value) -> None:
+    """Execute `owner.name = value`."""
+    is_object = isinstance(owner, SymTuple) and sym.is_mutable(owner) and not is_dict_record(owner.kind)
+    if not is_object or name not in field_names(owner.kind):
+        what = f"the attribute {name} of {sym.describe(owner)} is assigned"
+        raise Unsupported(what, "keep it in the state, in a class that is not frozen, and set it in __init__")
+    evaluator.write(owner, field_names(owner.kind).index(name), value, "")
+
+
+def write_only_contents(evaluator: Evaluator, target: Unreadable) -> Value:
+    """Return what the current iteration has appended to a collection. Raises the error of any other Unreadable."""
+    slots = [slot for one in target.origins if one.site for slot in one.site.initial]
+    if len(target.origins) != 1 or len(slots) != 1 or slots[0] not in evaluator.heap.write_only:
+        raise target.error
+    if isinstance(contents := evaluator.memory[slots[0]], Unsupported):
+        raise contents
+    return sym.with_origins(contents, target.origins)
+
+
+def _spend_iterators(evaluator: Evaluator, site: Site) -> None:
+    """Forbid further use of the iterators that are younger than the changed object, and so may read it."""
+    for iterator in evaluator.iterators:  # it would read the new contents
+        iterator.spent |= any(x.serial < iterator.sites_before for x in site.ancestors)
+
+
+def adopt_slots(evaluator: Evaluator, slots: Variables, written: Collection[str]) -> None:
+    """Take over the slots with which a call ends. It has changed the older ones that are in `written`."""
+    memory = evaluator.memory
+    for slot, value in slots.items():
+        # A new object needs no condition, nor one whose constructor is running: it exists only on this path.
+        if slot not in memory or (slot in written and evaluator.heap.sites[slot].constructor_path is evaluator.path):
+            memory[slot] = value
+        elif slot in written:
+            memory[slot] = merge_slot(evaluator.change_guard, value, memory[slot])
+
+
+def renew(evaluator: Evaluator, name: str, value: Value, sharing: Sharing) -> None:
+    """Give a variable or a slot the value that it has during or after a loop. `sharing` describes its objects."""
+    if (site := evaluator.heap.sites.get(name)) is None:
+        evaluator.bind(name, evaluator.track(value, sharing, name))
+        return
+    # The slot of a record holds a field, which may be an object. That of a collection holds its own contents.
+    indexes = tuple(dict.fromkeys((*evaluator.loop_variables, *site.indexes)))
+    if site.record:
+        value = evaluator.heap.track(value, evaluator.memory, name, indexes, sharing)
+    else:
+        value = evaluator.heap.track_parts(value, evaluator.memory, name, indexes, sharing)
+    evaluator.memory[name] = value
+    evaluator.heap.writes.append(Write(name, evaluator.path, LOST if isinstance(value, Unsupported) else RENEWED))
+    _spend_iterators(evaluator, site)
+
+
+def view_of(evaluator: Evaluator, owner: Value, value: Value) -> Value:
+    """Return the value as an object that cannot be changed, and that becomes unreadable when `owner` changes."""
+    sites = [one.site for one in sym.origins_of(owner) if one.site]
+    name = f"a view of {sites[0].name}" if sites else "a view"
+    sharing = Sharing({name: find_ancestors(owner)}, frozenset({name}))
+    site = evaluator.heap.create_site(value, evaluator.memory, name, evaluator.loop_variables, sharing)
+    site.is_view = True
+    return sym.with_origins(value, (Origin(smt.TRUE, site, evaluator.loop_variables),))

@@ -1,0 +1,156 @@
+"""The binary operators and comparisons of Python's built-in types: numbers, sets, dicts and sequences.
+
+    t + 1               an SMT term
+    S - T               the items of S, under the further condition that they are not in T
+    (a, b) < (c, d)     the formula `b < d if a == c else a < c`
+
+A number or a Boolean is an SMT `Term`. A collection of unknown size is a union of *branches*, each a comprehension
+`item for bound if test`. An operator that has no exact formula, such as `/`, raises Unsupported.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import is_dict_record
+from ..rewrite_advice import operator_advice
+from ..values import SETS, Branch, EnumWord, SymCollection, SymTuple, Value
+from ..values.preconditions import order_key, require_data, require_hashable, require_one_type
+from .dicts import is_counter, is_defaultdict, merge_dicts, to_dict
+from .iteration import iterate, to_set
+from .sequences import add_sequences, repeat_sequence
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
+COUNTER_OPERATORS = {ast.Add: "+", ast.Sub: "-", ast.BitOr: "max", ast.BitAnd: "min"}
+MAX_BASE, MAX_EXPONENT = 2**16, 128
+"""The largest constant power that is computed. It covers the moduli of all machine words, and stays quick."""
+
+
+def builtin_binary(evaluator: Evaluator, op: type[ast.operator], a: Value, b: Value) -> Value:
+    """Evaluate the binary operation `a op b`."""
+    a, b = evaluator.unwrap(a), evaluator.unwrap(b)
+    if sym.is_a(a, sym.Keys) or sym.is_a(b, sym.Keys):
+        a, b = (to_set(evaluator, x, set) if sym.is_a(x, sym.Keys, *SETS) else x for x in (a, b))
+    result: Value  # None if the operator is not supported for these operands
+    if isinstance(a, Term) and isinstance(b, Term):
+        result = _combine_scalars(op, a, b)
+    elif sym.is_a(a, *SETS) and sym.is_a(b, *SETS):
+        result = _combine_sets(evaluator, op, a, b)
+    elif sym.is_a(a, dict) and sym.is_a(b, dict) and op is not ast.Mult:
+        result = _combine_dicts(evaluator, op, a, b)
+    elif op is ast.Mult:
+        result = repeat_sequence(b, a) if isinstance(a, Term) else repeat_sequence(a, b)
+    else:
+        result = add_sequences(evaluator, a, b) if op is ast.Add else None
+    if result is None:
+        sign = ast.unparse(ast.BinOp(ast.Name(""), op(), ast.Name(""))).strip()
+        raise Unsupported(f"{sign} is applied to {sym.describe(a)} and {sym.describe(b)}", operator_advice(op))
+    return result
+
+
+def _combine_scalars(op: type[ast.operator], a: Term, b: Term) -> Term | None:
+    """Evaluate `a op b` for numbers or Booleans; return None if linear arithmetic cannot express it."""
+    if op in (ast.BitAnd, ast.BitOr) and a.sort == b.sort == smt.BOOL:
+        return smt.and_(a, b) if op is ast.BitAnd else smt.or_(a, b)
+    if op is ast.Pow and a.op == b.op == "const" and 0 <= b.data <= MAX_EXPONENT and abs(a.data) <= MAX_BASE:
+        return smt.constant(int(a.data**b.data))
+    # A neighbour on a ring, as in `(me - 2) % processes`. The number is from -1 to n, so it wraps around at most once.
+    if op is ast.Mod and b is smt.PROCESS_COUNT and (number := smt.as_process(a)) and -2 <= number.offset <= 0:
+        return smt.ite(smt.lt(a, smt.ZERO), smt.arithmetic("+", a, b), smt.ite(smt.eq(a, b), smt.ZERO, a))
+    if op in ARITHMETIC and (op not in (ast.FloorDiv, ast.Mod) or (b.op == "const" and b.data > 0)):
+        return smt.arithmetic(ARITHMETIC[op], sym.to_int(a), sym.to_int(b))
+    return None
+
+
+def _combine_sets(evaluator: Evaluator, op: type[ast.operator], a: SymCollection, b: SymCollection) -> Value:
+    """Evaluate `a op b` for two sets; return None for an operator that sets lack."""
+    if op is ast.BitOr:
+        return SymCollection(a.kind, (*sym.branches(a), *sym.branches(b)))
+    if op is ast.BitXor:
+        return evaluator.binary(ast.BitOr, evaluator.binary(ast.Sub, a, b), evaluator.binary(ast.Sub, b, a))
+    if op is ast.BitAnd:
+        require_one_type(a, b)
+        return SymCollection(a.kind, sym.filter_branches(a, lambda item: sym.contains(b, item)))
+    if op is ast.Sub:
+        return SymCollection(a.kind, sym.drop_branches(a, lambda item: sym.contains(b, item)))
+    return None
+
+
+def _combine_dicts(evaluator: Evaluator, op: type[ast.operator], a: SymCollection, b: SymCollection) -> Value:
+    """Evaluate `a op b` for two dicts; return None for an operator that they lack."""
+    if op in COUNTER_OPERATORS and is_counter(a) and is_counter(b):
+        return _combine_counters(evaluator, COUNTER_OPERATORS[op], a, b)
+    if op is ast.BitOr:
+        default = next((x.default for x in (a, b) if is_defaultdict(x)), None)
+        return sym.with_default(merge_dicts(evaluator, to_dict(evaluator, a), to_dict(evaluator, b)), default)
+    return None
+
+
+def _combine_counters(evaluator: Evaluator, op: str, a: SymCollection, b: SymCollection) -> SymCollection:
+    """Apply the arithmetic operation to the two counts of each key, and keep the positive results."""
+    require_one_type(to_set(evaluator, a), to_set(evaluator, b))
+    keys, found = iterate(evaluator, evaluator.binary(ast.BitOr, to_set(evaluator, a), to_set(evaluator, b))), []
+    for bound, test, key, _ in sym.branches(keys):
+        count = smt.arithmetic(op, *(sym.to_int(evaluator.item(x, key)) for x in (a, b)))
+        found.append(Branch(bound, smt.and_(test, smt.lt(smt.ZERO, count)), sym.tuple_of(key, count)))
+    return sym.with_default(SymCollection(dict, tuple(found), distinct=True), a.default)
+
+
+def builtin_compare(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+    """Evaluate the comparison `a op b`."""
+    opposite: dict[Any, Any] = {ast.NotEq: ast.Eq, ast.NotIn: ast.In, ast.IsNot: ast.Is}
+    if op in opposite:
+        return smt.not_(evaluator.compare(opposite[op], a, b))
+    if op in (ast.Gt, ast.GtE):
+        return evaluator.compare(ast.Lt if op is ast.Gt else ast.LtE, b, a)
+    if op is not ast.Is:
+        require_data(sym.tuple_of(a, None if op is ast.In else b), "compared")
+    if op is ast.In:
+        if sym.is_array(b):
+            raise Unsupported("`in` searches an array", "write (array == value).any()")
+        if sym.is_a(b := evaluator.unwrap(b), dict, sym.Keys, sym.Mixed, *SETS):
+            require_hashable(to_set(evaluator, a) if sym.is_a(a, set) and b.kind in SETS else a)
+        elif isinstance(b, SymTuple) and is_dict_record(b.kind):
+            require_hashable(a)
+        elif sym.is_a(b, object) and sym.is_sequence(a) and len(a.items) == 2:  # dict.items() looks the key up
+            require_hashable(a.items[0])
+        return smt.constant(a in b) if type(a) is type(b) is str else sym.contains(evaluator.members(b), a)
+    if op is ast.Eq and any(isinstance(x, sym.Maybe) and sym.is_array(x.value) for x in (a, b)):
+        raise Unsupported("== is applied to an array or None", "test `is None` first, and then use np.array_equal")
+    if op is ast.Is and not any(x is None or isinstance(x, EnumWord) for x in (a, b)):
+        raise Unsupported("`is` compares with something other than None or a member of an Enum", "write ==")
+    if op is ast.Is and (a is None or b is None):
+        return smt.not_(sym.split_optional(b if a is None else a)[0])
+    if op in (ast.Is, ast.Eq):
+        return sym.equal(a, b)
+    a, b = evaluator.unwrap(a), evaluator.unwrap(b)
+    if sym.is_a(a, *SETS) and sym.is_a(b, *SETS):
+        return smt.and_(sym.subset(a, b), smt.not_(sym.subset(b, a)) if op is ast.Lt else smt.TRUE)
+    if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
+        a, b = order_key(a), order_key(b)
+    if sym.is_sequence(a) and sym.is_sequence(b) and (a.kind is list) == (b.kind is list):
+        if not a.items or not b.items:
+            return evaluator.compare(op, smt.constant(len(a.items)), smt.constant(len(b.items)))
+        rest = evaluator.compare(op, sym.tuple_of(*a.items[1:]), sym.tuple_of(*b.items[1:]))
+        return smt.ite(sym.equal(a.items[0], b.items[0]), rest, evaluator.compare(op, a.items[0], b.items[0]))
+    return (smt.lt if op is ast.Lt else smt.le)(sym.to_int(a), sym.to_int(b))
+
+
+def binary_handler(op: type[ast.operator]) -> Callable[[Evaluator, Value, Value], Value]:
+    """Return a binary operator as a function, for `operator.add`, `numpy.add` and the like."""
+    return lambda evaluator, a, b: evaluator.binary(op, a, b)
+
+
+def comparison_handler(op: type[ast.cmpop]) -> Callable[[Evaluator, Value, Value], Value]:
+    """Return a comparison as a function, for `operator.lt`, `numpy.less` and the like."""
+    return lambda evaluator, a, b: evaluator.compare(op, a, b)

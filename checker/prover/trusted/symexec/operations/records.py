@@ -1,0 +1,133 @@
+"""Creates records, and changed copies of them.
+
+A *record* is an object with fixed fields: a named tuple, or an instance of a dataclass, an attrs class or a plain
+class. It is a `SymTuple` of its fields, whose `kind` is its class:
+
+    Packet(me, to, message, clock)    SymTuple(Packet, (me, to, message, clock))
+    state._replace(sent=0)            the same SymTuple with one other item
+
+A constructor that the user has written, and `__post_init__`, are executed like any other function.
+"""
+
+from __future__ import annotations
+
+import inspect
+from typing import TYPE_CHECKING, Any
+
+from precede.models import Step
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names, keyed_record, user_method
+from ..introspection.declared_fields import NO_DEFAULT, DeclaredField, declared_fields, declares_fields, is_attrs_class
+from ..values import SymTuple, Value
+from ..values.constants import to_symbolic
+from ..values.preconditions import is_string
+from ..values.scopes import StarArgument
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+STEP_NAME = sym.Opaque("the name of a Step")
+
+
+def construct_record(evaluator: Evaluator, kind: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Create a record. A field that its constructor does not set cannot be read."""
+    given: dict[str, Value] = {}
+    if getattr(kind, "__abstractmethods__", None) or vars(kind).get("_is_protocol"):
+        raise Unsupported(f"the abstract class {kind.__name__} is instantiated", "define all its abstract methods")
+    # A generated constructor takes the fields from the arguments and defaults, then calls `__post_init__`.
+    if (initialise := user_method(kind, "__init__")) is None:
+        given = _generated_fields(evaluator, kind, args, keywords)
+        hook = "__attrs_post_init__" if is_attrs_class(kind) else "__post_init__"
+        initialise, args, keywords = user_method(kind, hook) if declares_fields(kind) else None, [], {}
+    unset = (Unsupported(f"{kind.__name__}.{n} may have no value", "set it in __init__") for n in field_names(kind))
+    parts = (given.get(n, sym.Unreadable(error)) for n, error in zip(field_names(kind), unset, strict=True))
+    record = _make_record(kind, tuple(parts))
+    if initialise:
+        record = evaluator.track(record)
+        sites = [one.site for one in sym.origins_of(record)]
+        try:
+            for site in sites:
+                site.constructor_path = evaluator.path
+            if evaluator.call(initialise, [record, *args], keywords) is not None:
+                raise Unsupported(f"the constructor of {kind.__name__} returns a value", "return nothing")
+        finally:
+            for site in sites:
+                site.constructor_path = None
+    return record
+
+
+def _generated_fields(
+    evaluator: Evaluator, kind: Any, args: list[Value], keywords: dict[str, Value]
+) -> dict[str, Value]:
+    """Return the fields that a constructor sets which the user has not written."""
+    if not issubclass(kind, tuple) and not declares_fields(kind):
+        return bind_arguments(lambda: None, kind.__name__, args, keywords)
+    arguments = bind_arguments(kind, kind.__name__, args, keywords)
+    if issubclass(kind, tuple):
+        parameters = inspect.signature(kind).parameters.items()
+        return {name: arguments[name] if name in arguments else to_symbolic(x.default) for name, x in parameters}
+    return {
+        one.name: arguments[one.argument] if one.argument in arguments else _field_default(evaluator, kind, one)
+        for one in declared_fields(kind)
+        if one.argument or one.default is not NO_DEFAULT or one.factory is not NO_DEFAULT
+    }
+
+
+def _field_default(evaluator: Evaluator, kind: Any, field: DeclaredField) -> Value:
+    if field.factory is NO_DEFAULT:
+        return to_symbolic(
+            inspect.signature(kind).parameters[field.argument].default if field.argument else field.default
+        )
+    if not is_attrs_class(kind) and not any(x.cell_contents is field.factory for x in kind.__init__.__closure__ or ()):
+        raise Unsupported(f"the default of {field.name} in {kind.__name__} was replaced", "declare it in the class")
+    return evaluator.call(field.factory, [], {})
+
+
+def replace_declared_fields(evaluator: Evaluator, record: Value = None, /, *more: Value, **changes: Value) -> Value:
+    """Evaluate `dataclasses.replace(record, **changes)` or `attrs.evolve`."""
+    if more or not isinstance(record, SymTuple) or not declares_fields(record.kind):
+        what = f"dataclasses.replace is applied to {sym.describe(record)}"
+        raise Unsupported(what, "use ._replace(...) of a NamedTuple")
+    declared = declared_fields(record.kind)
+    if not all(one.argument for one in declared):
+        raise Unsupported("dataclasses.replace meets a field with init=False", "assign to the fields of a copy")
+    kept = {str(one.argument): evaluator.attribute(record, one.name) for one in declared}
+    return construct_record(evaluator, record.kind, [], kept | changes)
+
+
+def replace_tuple_fields(record: Value, /, **changes: Value) -> SymTuple:
+    """Evaluate `record._replace(**changes)` for a named tuple."""
+    names = field_names(record.kind) if isinstance(record, SymTuple) else ()
+    if not names or not changes.keys() <= set(names):
+        raise Unsupported(f"{sym.describe(record)} has not the fields {', '.join(changes)}")
+    return _make_record(record.kind, tuple(changes.get(n, old) for n, old in zip(names, record.items, strict=True)))
+
+
+def make_keyed_record(fields: dict[str, Value], real: type = dict) -> SymTuple:
+    """Build a dict whose keys are fixed strings, or a SimpleNamespace."""
+    return SymTuple(keyed_record(names := tuple(sorted(fields)), real), tuple(fields[name] for name in names))
+
+
+def _make_record(kind: Any, parts: tuple[Value, ...]) -> SymTuple:
+    """Build a record. A Step loses its name, which matters only to the reader of a trace."""
+    if kind is not Step:
+        return SymTuple(kind, parts)
+    name = parts[-1].value if isinstance(parts[-1], sym.Maybe) else parts[-1]
+    if not (name is None or name is STEP_NAME or is_string(name)):  # precede would test and format it
+        raise Unsupported(f"the name of a step is {sym.describe(name)}", "write an f-string")
+    return SymTuple(kind, (*parts[:-1], STEP_NAME))
+
+
+def bind_arguments(function: Any, name: str, args: list[Value], keywords: dict[str, Value]) -> dict[str, Value]:
+    """Return the given arguments by the names of the function's parameters. Raises Unsupported if they do not fit."""
+    if any(isinstance(arg, StarArgument) for arg in args):
+        raise Unsupported(f"{name} gets an unknown number of arguments", "pass one collection")
+    try:
+        return dict(inspect.signature(function).bind(*args, **keywords).arguments)
+    except TypeError as error:
+        raise Unsupported(
+            f"{name} is called with arguments that are not understood ({error})",
+            "correct the call, or leave out its optional arguments",
+        ) from None

@@ -1,0 +1,83 @@
+"""`list.remove`, which finds its item by `a is b or a == b`.
+
+For numbers and tuples that test is an exact formula. For objects that are compared by identity it is not, because the
+formulas know identities only in part. So the test is enclosed between two formulas, `surely` and `possibly`:
+
+    pending.remove(p)    proof obligation: some item surely equals p, and no two items possibly equal p
+                         result: the items that do not possibly equal p
+
+Under that obligation exactly one item goes, whatever the order of the list.
+"""
+
+from __future__ import annotations
+
+import itertools
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import user_method
+from ..introspection.declared_fields import declared_fields, has_generated_equality
+from ..values import SymCollection, SymTuple, Value, components
+from ..values.preconditions import require_data
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def remove_from_list(evaluator: Evaluator, value: SymCollection, wanted: Value) -> SymCollection:
+    """Python removes the first equal item. The order may be unknown, so the proof must show that there is one."""
+    wanted = evaluator.unwrap(wanted)
+    has_item = sym.any_item(value, lambda item: bound_equality(item, wanted).surely)
+    twice = sym.has_several(sym.filter_branches(value, lambda item: bound_equality(item, wanted).possibly))
+    evaluator.require(smt.and_(has_item, smt.not_(twice)), "the list has the item exactly once")
+    rest = sym.drop_branches(value, lambda item: bound_equality(item, wanted).possibly)
+    return replace(value, branches=rest, vector=False, padded=False, is_heap=False)
+
+
+class Equality(NamedTuple):
+    """Two formulas around an equality that is not known exactly: `surely` implies it, and it implies `possibly`."""
+
+    surely: Term
+    possibly: Term
+
+
+def bound_equality(a: Value, b: Value) -> Equality:
+    """Return bounds for `a is b or a == b`, by which a list finds an item, also if parts are compared by identity.
+
+    Raises Unsupported if Python might call an `__eq__` of the user.
+    """
+    try:
+        return Equality(exact := sym.equal(a, b), exact)
+    except Unsupported:
+        require_data(both := sym.tuple_of(a, b), "compared")
+        if any(isinstance(x, SymTuple) and user_method(x.kind, "__eq__") for x in components(both)):
+            raise
+    # They surely are one object if they come from one site (see `heap`) at equal indexes.
+    same = smt.or_(*(
+        smt.and_(x.test, y.test, smt.all_equal(x.indexes, y.indexes))
+        for x, y in itertools.product(sym.origins_of(a), sym.origins_of(b))
+        if x.site and x.site is y.site and not (x.site.is_shared or x.site.has_twins)
+        and x.indexes is not None and y.indexes is not None
+    ))  # fmt: skip
+    if not (isinstance(a, SymTuple) and isinstance(b, SymTuple) and (a.kind, len(a.items)) == (b.kind, len(b.items))):
+        return Equality(same, smt.TRUE)
+    if sym.compares_fields(a):
+        compared = [True] * len(a.items)
+    elif has_generated_equality(a.kind):
+        compared = [one.in_equality for one in declared_fields(a.kind)]
+    else:  # `==` compares identities, and one object has one value in each field
+        parts = map(bound_equality, a.items, b.items) if a.kind.__eq__ is object.__eq__ else ()
+        return Equality(same, smt.and_(*(part.possibly for part in parts)))
+    surely, possibly, is_after_array = smt.TRUE, smt.TRUE, False
+    for x, y in itertools.compress(zip(a.items, b.items, strict=True), compared):
+        part = bound_equality(x, y)
+        surely = smt.and_(surely, part.surely)
+        # `==` raises at two arrays, so other items must differ in the fields before them.
+        possibly = possibly if is_after_array else smt.and_(possibly, part.possibly)
+        is_after_array |= any(map(sym.is_array, components(x)))
+    # Only a tuple skips the comparison of an array with itself.
+    return Equality(same if is_after_array and not sym.is_sequence(a) else smt.or_(same, surely), possibly)

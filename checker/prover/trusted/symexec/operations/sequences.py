@@ -1,0 +1,172 @@
+"""Indexing, slicing and concatenation of tuples and lists.
+
+A sequence has a known length (`SymTuple`), or is a *vector* with one item for each of the n processes, or is a queue.
+A *padded* vector has n + 1 items, so that the processes 1 to n are its indexes. `RANK(p)` is the number of process p.
+
+    V[k - 1]                    the item of process k, with the proof obligation 1 <= k <= n
+    V[:k - 1] + (x,) + V[k:]    the vector whose item for p is `x if p == k else V(p)`
+    [0] * n                     the vector whose item for p is 0
+
+An operation that has no exact formula raises Unsupported.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..values import SymCollection, SymTuple, Value
+from ..values.scopes import Slice
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+SLICE_ADVICE = "replace the item of process k with (*V[: k - 1], item, *V[k:]), or use a comprehension"
+
+
+def process_with_number(evaluator: Evaluator, number: Term, text: str) -> Term:
+    """Return the process with this number, and require that it exists; `text` describes that obligation."""
+    if number.data != smt.RANK and number is not smt.ONE:
+        evaluator.require(smt.and_(smt.le(smt.ONE, number), smt.le(number, smt.PROCESS_COUNT)), text)
+    return smt.process_of(number)
+
+
+def process_at(evaluator: Evaluator, index: Value) -> Term:
+    """Return the process that owns this index of a vector."""
+    index = sym.to_int(evaluator.unwrap(index))
+    if index.op == "const" and index.data < 0:
+        index = smt.plus(smt.PROCESS_COUNT, index.data)
+    return process_with_number(evaluator, smt.plus(index, 1), "the index is a process less one")
+
+
+def _padded_index(evaluator: Evaluator, index: Value) -> tuple[Term, Term]:
+    """Return the formula "the index is 0", and the process that the index is otherwise."""
+    index = sym.to_int(evaluator.unwrap(index))
+    if index is smt.ZERO or index.data == smt.RANK:
+        return smt.constant(index is smt.ZERO), smt.FIRST_PROCESS if index is smt.ZERO else smt.process_of(index)
+    with evaluator.assuming(smt.not_(is_first := smt.eq(index, smt.ZERO))):
+        return is_first, process_with_number(evaluator, index, "the index is 0 or a process")
+
+
+def _at_padded(evaluator: Evaluator, value: SymCollection, index: Value) -> Value:
+    is_first, p = _padded_index(evaluator, index)
+    return sym.merge(is_first, sym.unpad(value).first, value.at(p))
+
+
+def _constant_index(row: Value, index: Value) -> int:
+    known = sym.is_sequence(row) and isinstance(index, Term) and index.op == "const"
+    if not known or not -len(row.items) <= index.data < len(row.items):
+        what = f"{sym.describe(row)} is indexed"
+        raise Unsupported(what, "index tuples that have one item for each process, or dicts")
+    return int(index.data % len(row.items))
+
+
+def sequence_with_item(evaluator: Evaluator, value: Value, index: Value, item: Value) -> Value:
+    """Return the list after `value[index] = item`."""
+    if not sym.is_a(value, list):
+        raise Unsupported(f"an item of {sym.describe(value)} is assigned", "make a list of it first")
+    if sym.is_vector(value):
+        k = process_at(evaluator, index)
+        return sym.vector(list, lambda p: sym.merge(smt.eq(p, k), item, value.at(p)))
+    if sym.is_padded(value):
+        (is_first, k), first = _padded_index(evaluator, index), sym.unpad(value).first
+        rest = sym.vector(list, lambda p: sym.merge(smt.and_(smt.not_(is_first), smt.eq(p, k)), item, value.at(p)))
+        return sym.pad(sym.merge(is_first, item, first), rest)
+    i = _constant_index(value, index)
+    return SymTuple(list, (*value.items[:i], item, *value.items[i + 1 :]))
+
+
+def slice_sequence(evaluator: Evaluator, value: Value, start: Term | None, stop: Term | None) -> Value:
+    """Evaluate `value[start:stop]`."""
+    if start is stop is None and sym.is_a(value, list):
+        return replace(value)
+    if sym.is_padded(value) and value.kind in (tuple, list) and start in (None, smt.ONE) and stop is None:
+        return sym.unpad(value).rest if start else value
+    if sym.is_vector(value) and value.kind in (tuple, list):
+        return Slice(replace(value), start, stop) if start or stop else value
+    if sym.is_sequence(value) and all(end is None or end.op == "const" for end in (start, stop)):
+        first, end = (limit.data if limit else None for limit in (start, stop))
+        return SymTuple(list if value.kind is list else tuple, value.items[first:end])
+    if sym.is_ordered(value) and isinstance(value, SymCollection) and evaluator.choices:
+        return replace(evaluator.choices.get_slice(value, start or smt.ZERO, stop))
+    raise Unsupported(f"a slice is taken of {sym.describe(value)}", SLICE_ADVICE)
+
+
+def concatenate(evaluator: Evaluator, kind: Any, parts: Sequence[Value]) -> Value:
+    """Concatenate sequences and slices."""
+    result: Value = SymTuple(kind, ())
+    for part in parts:
+        if isinstance(result, SymTuple) and not result.items:
+            result = part
+        elif isinstance(result, SymTuple) and isinstance(part, SymTuple):
+            result = SymTuple(kind, result.items + part.items)
+        elif isinstance(result, Slice) and isinstance(part, SymTuple):
+            result = replace(result, then=result.then + part.items)
+        elif isinstance(result, Slice) or isinstance(part, Slice):
+            result = _splice(evaluator, result, part)
+        elif isinstance(result, SymTuple) and len(result.items) == 1 and sym.is_vector(part):
+            result = sym.pad(result.items[0], part)
+        else:
+            ordered = sym.is_ordered(result) and sym.is_ordered(part)
+            result = SymCollection(kind, (*sym.branches(result), *sym.branches(part)), ordered=ordered)
+    if isinstance(result, Slice):
+        return replace(result, vector=replace(result.vector, kind=kind))
+    return replace(result, kind=kind)
+
+
+def _splice(evaluator: Evaluator, head: Value, tail: Value) -> SymCollection:
+    """Concatenate two slices. `V[:k] + (item,) + V[k + 1:]` stays a vector, with one item replaced."""
+    if isinstance(head, Slice) and isinstance(tail, Slice) and not head.then:
+        return SymCollection(tuple, head.items().branches + tail.items().branches)
+    is_update = isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None
+    is_update = is_update and head.start in (None, smt.ZERO) and not (tail.stop or tail.then)
+    # In `V[:-1] + (item,) + V[0:]` the second slice is the whole vector, so the start 0 is refused.
+    if not is_update or tail.start is not smt.plus(head.stop, 1) or tail.start is smt.ZERO:
+        raise Unsupported("these slices do not replace exactly one item", SLICE_ADVICE)
+    # Process k gets the new item. Those before it keep the items of `left`, and those after it of `right`.
+    k, left, right = process_at(evaluator, head.stop), head.vector, tail.vector
+    return sym.vector(
+        tuple,
+        lambda p: sym.merge(
+            smt.eq(p, k), head.then[0],
+            left.at(p) if left.branches == right.branches
+            else sym.merge(smt.lt(smt.RANK(p), smt.RANK(k)), left.at(p), right.at(p)),
+        ),
+    )  # fmt: skip
+
+
+def add_sequences(evaluator: Evaluator, a: Value, b: Value) -> Value:
+    """Evaluate `a + b` for two tuples or two lists, or slices of them; return None for other values."""
+    left, right = (x.vector if isinstance(x, Slice) else x for x in (a, b))
+    if sym.is_a(left, tuple, list) and sym.is_a(right, left.kind):
+        return concatenate(evaluator, left.kind, (a, b))
+    return None
+
+
+def repeat_sequence(row: Value, times: Value) -> SymCollection:
+    """Evaluate `[item] * processes` or `[item] * (processes + 1)`. Raises Unsupported for another repetition."""
+    is_single = isinstance(row, SymTuple) and row.kind in (tuple, list) and len(row.items) == 1
+    if not is_single or (times is not smt.PROCESS_COUNT and times is not smt.plus(smt.PROCESS_COUNT, 1)):
+        raise Unsupported("this repetition has not one item for each process", "write [0] * processes, or use a dict")
+    (item,) = row.items
+    vector = sym.vector(row.kind, lambda p: item)
+    return vector if times is smt.PROCESS_COUNT else sym.pad(item, vector)
+
+
+def sequence_item(evaluator: Evaluator, value: Value, index: Value) -> Value:
+    """Evaluate `value[index]` for a vector, the head of a queue, or a constant index into a known length."""
+    if sym.is_vector(value) and value.kind is not object:
+        return value.at(process_at(evaluator, index))
+    if sym.is_padded(value) and value.kind is not object:
+        return _at_padded(evaluator, value, index)
+    if isinstance(value, SymCollection) and value.kind in sym.SEQUENCES and index is smt.ZERO:
+        evaluator.raise_unless(sym.to_bool(value), IndexError)
+        return evaluator.head(value)
+    position = _constant_index(value, index)  # raises unless the value is a sequence
+    return value.items[position]

@@ -1,0 +1,89 @@
+"""`sum` and `len` of a collection of unknown size, and comparisons of such sizes.
+
+Both become an SMT sum. Z3 reasons poorly about sums, so a comparison of a size is rephrased without one where possible.
+For `S = {p for p in processes if ready[p]}`:
+
+    len(S)          the sum over all p of `1 if ready(p) else 0`
+    len(S) == 0     not exists p: ready(p)
+    len(S) == n     not exists p: not ready(p)
+"""
+
+from __future__ import annotations
+
+import ast
+from functools import partial, reduce
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..values import SymCollection, SymTuple, Value
+from ..values.item_order import flatten
+from .dicts import with_all_keys
+from .iteration import iterate, map_items, to_set
+from .operators import builtin_compare
+from .sequences import concatenate
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def is_integer(value: Value) -> bool:
+    """Return whether the value is an integer term, and not a Boolean."""
+    return isinstance(value, Term) and value.sort == smt.INT
+
+
+def sum_items(evaluator: Evaluator, iterable: Value, /, start: Value = smt.ZERO) -> Value:
+    """Evaluate `sum`, of numbers or of sequences."""
+    items = map_items(evaluator, iterate(evaluator, iterable), evaluator.unwrap)
+    if sym.is_a(start, tuple, list):
+        parts = map_items(evaluator, items, partial(evaluator.binary, ast.Add, SymTuple(start.kind, ())))
+        found = concatenate(evaluator, start.kind, (start, flatten(parts)))
+        return sym.merge(sym.to_bool(items), found, start) if start.kind is list else found  # the same object
+    if not is_integer(start):
+        raise Unsupported(f"a sum starts with {sym.describe(start)}", "start with a number, () or []")
+    sums = (smt.sum_(b.bound, smt.ite(b.test, sym.to_int(b.item), smt.ZERO)) for b in sym.branches(items))
+    return reduce(partial(smt.arithmetic, "+"), sums, sym.to_int(start))
+
+
+def collection_length(evaluator: Evaluator, value: Value, /) -> Value:
+    """Evaluate `len`. The collection behind each size is remembered, so that `compare_sizes` can avoid the sum."""
+    value = with_all_keys(evaluator, evaluator.unwrap(value))
+    if not isinstance(value, SymCollection):
+        return smt.constant(len(list(sym.branches(value))))
+    if value.vector or value.padded:
+        return smt.plus(smt.PROCESS_COUNT, 1) if value.padded else smt.PROCESS_COUNT
+    size = sum_items(evaluator, map_items(evaluator, iterate(evaluator, value), lambda _: smt.ONE))
+    if size.op != "const":
+        evaluator.collection_by_size[size] = value
+    return size
+
+
+def compare_sizes(evaluator: Evaluator, op: type[ast.cmpop], a: Term, b: Term) -> Term:
+    """Evaluate `a == b`, `a < b` or `a <= b` for two numbers, which may be the sizes of collections."""
+    found = builtin_compare(evaluator, op, simplify_size(evaluator, a, b), simplify_size(evaluator, b, a))
+    # If one set contains the other, their sizes compare as the sets do.
+    A, B = evaluator.collection_by_size.get(a), evaluator.collection_by_size.get(b)
+    if sym.is_process_set(A) and sym.is_process_set(B):
+        return smt.ite(smt.or_(sym.subset(A, B), sym.subset(B, A)), builtin_compare(evaluator, op, A, B), found)
+    return found
+
+
+def simplify_size(evaluator: Evaluator, size: Term, other: Term) -> Term:
+    """Return a simpler number that compares with `other` as `size` does."""
+    if (items := evaluator.collection_by_size.get(size)) is None:
+        return size
+    if other is smt.ZERO:
+        return sym.to_int(sym.to_bool(items))
+    if other is smt.ONE:
+        several = sym.has_several(list(sym.branches(iterate(evaluator, items))))
+        return smt.ite(several, smt.constant(2), sym.to_int(sym.to_bool(items)))
+    # Against n or n - 1, it is enough to know whether none, one or more of the processes are missing.
+    if other in (smt.PROCESS_COUNT, smt.plus(smt.PROCESS_COUNT, -1)) and sym.is_process_set(items):
+        absent = evaluator.binary(ast.Sub, to_set(evaluator, sym.vector(tuple, lambda p: smt.RANK(p))), items)
+        missing = simplify_size(
+            evaluator, evaluator.length(absent), smt.ZERO if other is smt.PROCESS_COUNT else smt.ONE
+        )
+        return smt.arithmetic("-", smt.PROCESS_COUNT, missing)
+    return size

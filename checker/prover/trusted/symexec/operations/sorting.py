@@ -1,0 +1,170 @@
+"""`sorted`, `min` and `max` of a collection, and the first or last item of a sorted one.
+
+A collection of unknown size is a union of *branches*, each a comprehension `item for bound if test`. It is never
+actually sorted. `sorted` only sets a flag, and the least item is described by a formula when the code asks for it:
+
+    max(V[p] for p in S)    the greatest x for which there is a p in S with x == V(p)
+    sorted(pairs)[0]        the pair with the least first number, and among those with the least second number
+
+The flags of `SymCollection` say what is known about the order: `vector` (by process), `ordered` (a queue), `ascending`
+(by value) and `by_variables` (by the bound variables, like a `range`). The argument `op` is "min" or "max".
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial, reduce
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..values import Branch, SymCollection, SymTuple, Value
+from ..values.item_order import as_integer, begins_with_variables, is_ordered_by_variables, leading_numbers, leaves
+from ..values.preconditions import sortable_condition
+from .iteration import iterate, map_items, take_head
+from .sizes import is_integer, simplify_size
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+MISSING = object()
+COMPARABLE = "the items can be compared with <"
+LAST = smt.constant(-1)
+
+
+def apply_key(evaluator: Evaluator, item: Value, key: Value) -> Value:
+    """Return `key(item)`, or the item itself if the function `key` is None."""
+    return item if key is None else evaluator.call(key, [item], {})
+
+
+def sort_keys(evaluator: Evaluator, items: Value, key: Value) -> Value:
+    """Return the keys by which Python orders the items. The proof must show that they can be compared."""
+    keys = items if key is None else map_items(evaluator, items, lambda item: evaluator.call(key, [item], {}))
+    evaluator.require(sortable_condition(keys), COMPARABLE)
+    return keys
+
+
+def sort_items(
+    evaluator: Evaluator, iterable: Value, /, *, key: Value = None, reverse: Value = smt.FALSE
+) -> SymCollection:
+    """Evaluate `sorted`. Only an ascending order is tracked; code that depends on another order is rejected."""
+    items = iterate(evaluator, iterable)
+    keys, branches = sort_keys(evaluator, items, key), sym.unordered_branches(items)
+    if is_integer(reverse) and reverse not in (smt.ZERO, smt.ONE):  # Python converts it to a machine word
+        raise Unsupported("the option reverse of a sort is a number", "pass True or False")
+    is_forward = sym.to_int(reverse) is smt.ZERO
+    by_variables = is_forward and begins_with_variables(list(sym.branches(keys)))
+    ascending = not branches or (key is None and is_forward) or (by_variables and begins_with_variables(branches))
+    return SymCollection(list, branches, ascending=ascending, by_variables=by_variables)
+
+
+def find_min_or_max(
+    evaluator: Evaluator, op: str, /, *args: Value, default: Value = MISSING, key: Value = None
+) -> Value:
+    """Evaluate `min` or `max` (the `op`): pairwise for a known length, else as the extreme item of a collection."""
+    if not args or (len(args) > 1 and default is not MISSING):
+        raise Unsupported(f"{op} gets no argument, or several and a default", "pass one collection")
+    # `min(1, len(xs))`, in either order, only asks whether there is an item.
+    for one, size in (args, args[::-1]) if op == "min" and len(args) == 2 and key is None else ():
+        if one is smt.ONE and isinstance(size, Term) and size in evaluator.collection_by_size:
+            return simplify_size(evaluator, size, smt.ZERO)
+    items = evaluator.members(args[0]) if len(args) == 1 else sym.tuple_of(*args)
+    if isinstance(items, SymTuple) and items.items:
+        if len(items.items) == 1:
+            sort_keys(evaluator, items, key)  # Python computes the key of a single item too
+        return reduce(partial(_best_of_two, evaluator, op, key), map(evaluator.unwrap, items.items))
+    if default is MISSING:
+        evaluator.require(sym.to_bool(items), f"{op} has at least one item")
+    is_process = sym.is_process_set(items) and sym.to_bool(items) is not smt.FALSE
+    if key is None and not is_process and all(is_integer(b.item) for b in sym.branches(items)):
+        best = _best_number(op, list(sym.branches(items)))
+    elif sym.to_bool(items) is smt.FALSE and default is not MISSING:
+        return default
+    else:
+        with evaluator.assuming(sym.to_bool(items)):
+            best = evaluator.best_item(op, iterate(evaluator, items), key)
+    return best if default is MISSING else sym.merge(sym.to_bool(items), best, default)
+
+
+def _best_of_two(evaluator: Evaluator, op: str, key: Value, a: Value, b: Value) -> Value:
+    """Evaluate `min(a, b, key=key)` or `max`; a wins a tie, as in Python."""
+    if key is None and is_integer(a) and is_integer(b):
+        return smt.arithmetic(op, a, b)
+    x, y = (_require_comparable(apply_key(evaluator, one, key)) for one in (a, b))
+    return sym.merge(evaluator.compare(ast.Lt if op == "max" else ast.Gt, x, y), b, a)
+
+
+def find_best_item(evaluator: Evaluator, op: str, items: Value, key: Value) -> Value:
+    """Return the item with the least (min) or the greatest (max) key, comparing tuples lexicographically."""
+    keyed = map_items(evaluator, items, lambda x: sym.tuple_of(_require_comparable(apply_key(evaluator, x, key)), x))
+    evaluator.require(sortable_condition(map_items(evaluator, keyed, sym.key_of)), COMPARABLE)
+    if len({_nesting(sym.key_of(b.item)) for b in sym.branches(keyed)}) > 1:
+        raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
+    found = _keep_best(op, list(sym.branches(keyed)), lambda b: leading_numbers(sym.key_of(b.item)))
+    numeric_keys = all(isinstance(x, Term) for b in found for x in leaves(sym.key_of(b.item)))
+    best = tuple(b._replace(item=sym.value_of(b.item)) for b in found)
+    if numeric_keys and is_ordered_by_variables(items):  # of several best items, Python takes the first
+        return evaluator.head(SymCollection(tuple, best, by_variables=True))
+    return evaluator.head(SymCollection(tuple, best, ordered=numeric_keys and sym.is_ordered(items)))
+
+
+def first_or_last(evaluator: Evaluator, op: str, items: SymCollection) -> Value:
+    """Return the first (min) or the last (max) item of a sorted sequence."""
+    evaluator.require(sym.to_bool(items), "the sequence has an item")
+    with evaluator.assuming(sym.to_bool(items)):
+        if not (items.vector or items.by_variables):
+            return evaluator.min_or_max(op, items)
+        found = _keep_best(op, list(sym.branches(items)), lambda b: list(map(as_integer, b.bound)))
+        return take_head(evaluator, SymCollection(tuple, tuple(b._replace(ahead=None) for b in found), ordered=True))
+
+
+def is_sorted(value: Value) -> bool:
+    """Return whether the value is a sequence that is sorted by its items, by its variables or by process."""
+    is_sequence = isinstance(value, SymCollection) and value.kind in (tuple, list)
+    return is_sequence and not value.ordered and (value.ascending or value.by_variables or value.vector)
+
+
+def _nesting(value: Value) -> object:
+    """Return the tuple structure of a value, without its contents."""
+    return tuple(map(_nesting, value.items)) if sym.is_sequence(value) else None
+
+
+def _require_comparable(value: Value) -> Value:
+    if not leading_numbers(value):
+        what = f"max or min is applied to {sym.describe(value)}"
+        raise Unsupported(what, "apply it to numbers, as in tuple(map(max, V, W))")
+    return value
+
+
+def _best_number(op: str, branches: list[Branch]) -> Term:
+    """Return the least (min) or greatest (max) integer of the branches. A minimum is a negated maximum."""
+
+    def signed(x: Term) -> Term:
+        return x if op == "max" else smt.arithmetic("-", smt.ZERO, x)
+
+    x = smt.fresh(smt.INT)
+    is_item = sym.any_item(SymCollection(object, tuple(branches)), lambda item: smt.eq(x, signed(item)))
+    return signed(smt.greatest(x, is_item))
+
+
+def _keep_best(op: str, branches: list[Branch], numbers: Callable[[Branch], list[Term]]) -> list[Branch]:
+    """Restrict the branches to the items whose `numbers` are lexicographically least (min) or greatest (max)."""
+    if len({len(numbers(b)) for b in branches}) > 1:
+        raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
+    for i in range(len(numbers(branches[0])) if branches else 0):
+        best = _best_number(op, [b._replace(item=numbers(b)[i]) for b in branches])
+        branches = [b._replace(test=smt.and_(b.test, smt.eq(numbers(b)[i], best))) for b in branches]
+    return branches
+
+
+def slice_sorted(evaluator: Evaluator, items: SymCollection, op: str) -> SymCollection:
+    """Evaluate `items[:1]` (min) or `items[-1:]` (max) for a sorted sequence."""
+    has_item = sym.to_bool(items)
+    with evaluator.assuming(has_item):
+        end = (Branch((), has_item, first_or_last(evaluator, op, items)),) if has_item is not smt.FALSE else ()
+        return replace(items, branches=end)

@@ -1,0 +1,114 @@
+"""The operators that a class of the model can define: `[]`, `in`, comparisons, iteration, length and truthiness.
+
+    class Clock:
+        def __le__(self, other):
+            return all(a <= b for a, b in zip(self.v, other.v))
+
+For two such objects, `x <= y` executes that method, and gives the formula `forall p: x.v(p) <= y.v(p)`. A value without
+such a method gets the built-in operator. A *record* is an object with fixed fields, represented as a `SymTuple`. Except
+for `__setitem__`, these methods must change nothing (see `implicit_calls`).
+"""
+
+from __future__ import annotations
+
+import ast
+from typing import TYPE_CHECKING, Any
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import hypotheses, magnitudes
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import COMPARISONS, field_names, user_method
+from ..values import SymTuple, Value
+from ..values.scopes import OneShotIterator
+from .array_values import to_index
+from .dicts import is_counter
+from .implicit_calls import call_bool_method, call_implicitly, call_operator, require_within
+from .sorting import MISSING
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def subscript(evaluator: Evaluator, container: Value, index: Value) -> Value:
+    """Evaluate `container[index]`, also by a record's own method."""
+    if isinstance(container, SymTuple) and (method := user_method(container.kind, "__getitem__")):
+        return call_operator(evaluator, method, [container, index])
+    return evaluator.item(container, index)
+
+
+def set_subscript(evaluator: Evaluator, owner: Value, key: Value, value: Value) -> None:
+    """Execute `owner[key] = value`, also by a record's own method."""
+    if isinstance(owner, sym.SymTuple) and (method := user_method(owner.kind, "__setitem__")):
+        evaluator.call(method, [owner, key, value], {})
+    else:
+        evaluator.set_item(owner, key, value)
+
+
+def call_special(evaluator: Evaluator, record: Value, name: str, *args: Value) -> Value:
+    """Return the result of a record's own special method, which must change nothing; MISSING if it has none."""
+    if not isinstance(record, SymTuple) or (method := user_method(record.kind, name)) is None:
+        return MISSING
+    return call_implicitly(evaluator, method, [record, *args], name)
+
+
+def truth_of(evaluator: Evaluator, value: Value) -> Term:
+    """Evaluate `bool(value)`, also by a record's own method."""
+    if isinstance(value, SymTuple) and user_method(value.kind, "__bool__"):
+        return call_bool_method(evaluator, value, may_be_numpy=evaluator.translation.uses_arrays)
+    has_length = isinstance(value, SymTuple) and user_method(value.kind, "__len__")
+    return evaluator.compare(ast.Lt, smt.ZERO, evaluator.length(value)) if has_length else sym.to_bool(value)
+
+
+def compare_operands(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+    """Evaluate `a op b`, also by the comparison methods of a record."""
+    reflected: dict[Any, Any] = {ast.Lt: ast.Gt, ast.LtE: ast.GtE, ast.Gt: ast.Lt, ast.GtE: ast.LtE}
+    if (
+        op in (ast.In, ast.NotIn)
+        and (has := call_special(evaluator, evaluator.unwrap(b), "__contains__", a)) is not MISSING
+    ):
+        return sym.to_bool(has) if op is ast.In else smt.not_(sym.to_bool(has))
+    if op in reflected:
+        a, b = evaluator.unwrap(a), evaluator.unwrap(b)
+    if op in (ast.LtE, ast.GtE) and is_counter(a) and is_counter(b):
+        return sym.to_bool(evaluator.call(_counts_at_most, [a, b] if op is ast.LtE else [b, a], {}))
+    if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
+        if op is ast.NotEq and user_method(a.kind, "__eq__"):
+            return smt.not_(compare_operands(evaluator, ast.Eq, a, b))
+        for which, operands in ((op, [a, b]), (reflected.get(op), [b, a])):
+            if method := user_method(a.kind, COMPARISONS.get(which, "")):
+                result = call_implicitly(evaluator, method, operands, method.__name__)
+                if not isinstance(result, Term) or result.sort != smt.BOOL:
+                    raise Unsupported(f"{method.__name__} returns {sym.describe(result)}", "return True or False")
+                return result
+    return evaluator.compare(op, a, b)
+
+
+def _counts_at_most(a: Any, b: Any) -> bool:
+    """Reimplement `a <= b` for Counters, as code that the evaluator can execute."""
+    return all(a[key] <= b[key] for key in a) and all(a[key] <= b[key] for key in b)
+
+
+def iterator_of_record(evaluator: Evaluator, value: Value) -> Value:
+    """Return the result of a record's own `__iter__`; any other value as it is."""
+    iterator = call_special(evaluator, value, "__iter__")
+    if iterator is MISSING:
+        return value
+    has_keys = hasattr(value.kind, "keys") or "keys" in field_names(value.kind)
+    if has_keys or not isinstance(iterator, OneShotIterator):
+        raise Unsupported(f"{sym.describe(value)} has keys, or its __iter__ gives no iterator", "iterate over a field")
+    if user_method(value.kind, "__len__"):  # `list` and others call it too
+        evaluator.length(value)
+    return iterator
+
+
+def length_of_record(evaluator: Evaluator, value: Value) -> Value:
+    """Return the result of a record's own `__len__`, which Python checks; MISSING if the value has no such method."""
+    size = call_special(evaluator, value, "__len__")
+    if size is not MISSING:
+        size = to_index(evaluator, size, "a length")
+        evaluator.require(smt.le(smt.ZERO, size), "the length is not negative")
+        require_within(evaluator, size, magnitudes.LENGTH)
+        evaluator.translation.hypotheses.add(hypotheses.SMALL_LENGTHS)
+    return size

@@ -1,0 +1,187 @@
+"""The operations on *untracked* values: fields of the state that a proof leaves out, such as statistics and histories.
+
+    state.stats.delivered += len(out)                # an untracked int plus a number is an untracked int
+    state.history.append(("delivered", message))     # nothing happens
+    if state.stats.delivered > 3: ...                # raises FieldIsUsed
+
+Nothing is known of an `Untracked` value but its class. So it accepts only operations that cannot fail, and whose result
+is untracked again. After any other use, the translation starts again with that field tracked (see
+`translation.bookkeeping`).
+
+Two operations cannot fail only under a *guarantee* about the contents. `counts.get(k, 0) + 1` needs that all values are
+numbers, and printing needs that no item has formatting code of its own. A field is tracked if some code needs a
+guarantee that other code breaks.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter, deque
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import magnitudes
+from .. import values as sym
+from ..context import Translation
+from ..errors import FieldIsUsed
+from ..introspection.classes import has_own_formatting
+from ..values import SymCollection, SymTuple, Untracked, Value, components
+from ..values.preconditions import is_number, require_data, require_hashable
+from .formatting import is_plainly_formatted
+from .implicit_calls import require_within
+from .iteration import iterate, to_set
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+_IMMUTABLE = (int, object, tuple, frozenset)
+"""The kinds of untracked values whose replacement by a tracked value can share no object with it."""
+_ONLY_NUMBERS, _PRINTABLE = "all values are numbers", "formatting runs no code of the model"
+
+
+def call_untracked_method(
+    evaluator: Evaluator, value: Untracked, name: str, args: list[Value], keywords: dict[str, Value]
+) -> Value:
+    """Evaluate `value.name(*args, **keywords)`. Raises FieldIsUsed for a method that might fail."""
+    match name, args if not keywords else None:
+        case "append", [item] if value.kind in (list, deque):
+            return _note_stored(evaluator.translation, value, item)
+        case "extend", [items] if value.kind in (list, deque):
+            return _note_stored(evaluator.translation, value, iterate(evaluator, items))
+        case "add", [item] if value.kind is set:
+            _require_key(item)
+            return _note_stored(evaluator.translation, value, item)
+        case "update", [items] if value.kind is set:
+            return _note_stored(evaluator.translation, value, to_set(evaluator, items))
+        case "get", [key, default] if value.kind in (dict, Counter) and is_number(default):
+            _require_key(key)
+            _note_guarantee(evaluator.translation, value, needs=_ONLY_NUMBERS)
+            return number_from(evaluator.translation, value, default)
+    raise value.error()
+
+
+def set_untracked_item(evaluator: Evaluator, owner: Untracked, key: Value, value: Value) -> None:
+    """Execute `owner[key] = value` for an untracked dict or Counter."""
+    _require_key(key)
+    _note_stored(evaluator.translation, owner, sym.tuple_of(key, value))
+    if owner.kind is Counter and not is_number(value):  # formatting a Counter compares its values
+        _note_guarantee(evaluator.translation, owner, breaks=_PRINTABLE)
+    _note_guarantee(evaluator.translation, owner, breaks="" if is_number(value) else _ONLY_NUMBERS)
+
+
+def _require_key(key: Value) -> None:
+    if not isinstance(key, sym.FormattedString):
+        require_hashable(key)
+
+
+def require_fit(translation: Translation, old: Untracked, new: Value) -> None:
+    """Raise FieldIsUsed unless the untracked value also stands for this new value of its field."""
+    is_kind = is_number(new) if old.kind is int else old.kind is object or sym.is_a(new, old.kind)
+    if new != old and not (is_kind and old.kind in _IMMUTABLE):
+        raise old.error()
+    if new != old:
+        _note_stored(translation, old, new)
+
+
+def number_from(translation: Translation, *sources: Value) -> Untracked:
+    """Return an untracked number that is no larger than these values, as their maximum or a length is."""
+    translation.magnitudes.note_stored(magnitudes.UNTRACKED, *sources)
+    return Untracked(int, frozenset().union(*(x.fields for x in sources if isinstance(x, Untracked))))
+
+
+def _combine_numbers(translation: Translation, op: type[ast.operator], a: Value, b: Value) -> Untracked:
+    """Return the sum, the difference or the product of two numbers, of which one at least is untracked."""
+    result, terms = number_from(translation, a, b), [x for x in (a, b) if isinstance(x, Term)]
+    if terms and op is not ast.Mult:
+        longer = smt.arithmetic("+", magnitudes.stored_at(magnitudes.UNTRACKED), sym.to_int(*terms))
+        translation.magnitudes.note_stored(magnitudes.UNTRACKED, longer)
+    else:  # only tracking shows how fast a product, or a sum of untracked numbers, grows
+        translation.bookkeeping.multiplied |= result.fields
+        translation.magnitudes.note_stored(magnitudes.UNTRACKED, smt.constant(magnitudes.UNBOUNDED))
+    return result
+
+
+def _note_stored(translation: Translation, target: Untracked, item: Value) -> None:
+    """Record that an untracked value now holds this item, which must be plain data or a formatted string."""
+    translation.magnitudes.note_stored(magnitudes.UNTRACKED, *components(item))
+    for part in components(item):
+        if not isinstance(part, sym.FormattedString | SymTuple | SymCollection | sym.Maybe) and not is_number(part):
+            require_data(part, "stored")
+        if not is_printable(part):
+            _note_guarantee(translation, target, breaks=_PRINTABLE)
+        if sym.is_mutable(part) and sym.origins_of(part):
+            _note_alias(translation, target)
+
+
+def is_printable(part: Value) -> bool:
+    """Return whether formatting this part of a value, apart from the parts inside it, runs no code of the model."""
+    if isinstance(part, str | sym.SymString):
+        members = [word.member for word in sym.possible_words(part) if isinstance(word, sym.EnumWord)]
+        return all(type(one.value) in (int, str) and not has_own_formatting(type(one)) for one in members)
+    if isinstance(part, SymTuple):
+        return not has_own_formatting(part.kind)
+    return not isinstance(part, SymCollection) or is_plainly_formatted(part)
+
+
+def combine_untracked(translation: Translation, op: type[ast.operator], a: Value, b: Value) -> Untracked | None:
+    """Evaluate `a op b` if an operand is untracked and the operation cannot fail; else return None."""
+    if not (isinstance(a, Untracked) or isinstance(b, Untracked)):
+        return None
+    if is_number(a) and is_number(b) and op in (ast.Add, ast.Sub, ast.Mult):
+        return _combine_numbers(translation, op, a, b)
+    if not isinstance(a, Untracked):
+        return None
+    is_longer = a.kind in (tuple, list) and op is ast.Add and sym.is_a(b, a.kind)
+    is_union = a.kind in sym.SETS and op is ast.BitOr and sym.is_a(b, *sym.SETS)
+    if not (is_longer or is_union):
+        return None
+    _note_stored(translation, a, b)
+    return a
+
+
+def write_untracked_field(translation: Translation, record: SymTuple, old: Untracked, new: Value) -> None:
+    """Execute an assignment to a field of the record whose value `old` is untracked. The field stays untracked."""
+    # Under another name of the object, the field may be tracked.
+    if not record.origins or any(x.site.is_shared or x.indexes is None for x in record.origins):
+        raise old.error()
+    require_fit(translation, old, new)
+
+
+def format_untracked(evaluator: Evaluator, value: Untracked) -> None:
+    """Record what formatting an untracked value relies on."""
+    require_within(evaluator, value, magnitudes.text_limit())
+    _note_guarantee(evaluator.translation, value, needs="" if value.kind is int else _PRINTABLE)
+
+
+def note_written(translation: Translation, value: Value) -> None:
+    """Record that a tracked object gets this part. An untracked field may hold that object too, and so the part."""
+    bookkeeping = translation.bookkeeping
+    if not bookkeeping.is_enabled:
+        return
+    holders = frozenset(bookkeeping.aliased - bookkeeping.used)
+    if not all(map(is_printable, components(value))):
+        bookkeeping.stores_unprintable = True
+        if holders:
+            _note_guarantee(translation, Untracked(object, holders), breaks=_PRINTABLE)
+    if holders:
+        translation.magnitudes.note_stored(magnitudes.UNTRACKED, *components(value))
+
+
+def _note_alias(translation: Translation, value: Untracked) -> None:
+    """Record that the value holds an object which the model can still change under another name."""
+    translation.bookkeeping.aliased |= value.fields
+    if translation.bookkeeping.stores_unprintable or not value.fields:
+        _note_guarantee(translation, value, breaks=_PRINTABLE)
+
+
+def _note_guarantee(translation: Translation, value: Untracked, *, needs: str = "", breaks: str = "") -> None:
+    """Record that some code needs a guarantee about the contents, or breaks it. Raises FieldIsUsed for both."""
+    bookkeeping = translation.bookkeeping
+    if breaks and not value.fields:  # a local deque with a maxlen has no name under which to record it
+        raise value.error()
+    bookkeeping.needs.update((name, needs) for name in value.fields if needs)
+    bookkeeping.breaks.update((name, breaks) for name in value.fields if breaks)
+    if both := {name for name, _ in bookkeeping.needs & bookkeeping.breaks} & value.fields:
+        raise FieldIsUsed(both)

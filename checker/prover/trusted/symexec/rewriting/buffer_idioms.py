@@ -1,0 +1,362 @@
+"""Rewrites common ways to search a hold-back queue into `for` loops over its entries.
+
+    skipped = 0                        for _ in range(len(Q)):        i = 0
+    while skipped < len(Q):                p = Q.popleft()            while i < len(Q):
+        p = Q.popleft()                    if ready(p):                   if ready(Q[i]):
+        if ready(p):                           ...                            ... Q.pop(i) ...
+            ...; skipped = 0               else:                              i = 0
+        else:                                  Q.append(p)                else:
+            Q.append(p); skipped += 1                                         i += 1
+
+The body is a tree of `if` statements. A *skipping* leaf leaves the entry in the queue, and any other *handles* it. The
+`while` loops end once all entries were skipped in a row, so they become
+
+    while True:
+        for p in Q:
+            if ready(p): Q.remove(p); ...; break
+        else:
+            break
+
+That is exact only if skipping has no effect; `paths` checks that for a loop which is marked `is_search`. The conditions
+that depend on values are checked by calls of the evaluator (`Intrinsic`). Where rotation changes the order of the
+queue, the formulas forget that order.
+
+A function that handles one entry and then calls itself becomes the same loop. A loop over `enumerate(Q)` loses its
+index if that only serves to remove the entry.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from copy import deepcopy
+from itertools import dropwhile
+from typing import Any
+
+from ..values import Intrinsic
+
+Block = list[ast.stmt]
+MAX_LEAVES = 16
+"""The statements after an `if` are copied into both its branches, so the tree may grow quickly."""
+
+
+class _NoMatch(Exception):
+    """The loop is not of the form that is being tried."""
+
+
+def rewrite_buffer_searches(function: ast.FunctionDef) -> None:
+    """Rewrite the searches in a function, in place."""
+    with suppress(_NoMatch):
+        function.body = _rewrite_recursion(function)
+        ast.fix_missing_locations(function)
+    for owner in reversed(list(ast.walk(function))):  # inner loops first
+        for name in ("body", "orelse"):
+            block: Any = getattr(owner, name, None)
+            for i in reversed(range(len(block))) if isinstance(block, list) else ():
+                try:
+                    new = _rewrite_loop(block[i], block[:i], function)
+                except _NoMatch:
+                    continue
+                block[i : i + 1] = [ast.fix_missing_locations(ast.copy_location(x, block[i])) for x in new]
+
+
+def find_queue_of_removal(node: ast.AST) -> ast.expr | None:
+    """If the node is what `del queue[i]` or `queue.pop(i)` was rewritten to, return the expression `queue`."""
+    match node:
+        case ast.Call(ast.Constant(function), [queue, *_]):
+            if isinstance(function, Intrinsic) and function.__name__ in ("remove_indexed", "pop_indexed"):
+                return queue
+    return None
+
+
+def _rewrite_loop(loop: ast.stmt, before: Block, function: ast.FunctionDef) -> Block:
+    match loop:
+        case ast.For(ast.Name(index), ast.Call(ast.Name("range"), [ast.Call(ast.Name("len"), [queue], [])], []), _, []):
+            if index in _names(loop, ast.Load):
+                entry = f"the entry at {index}"
+                return [_require_builtins("len", "range"), *_rewrite_enumerate(loop, queue, index, entry, function)]
+            _require(_is_place(queue, loop) and index not in _names(function, ast.Load))
+            return [_require_builtins("len", "range"), *_rewrite_pass(queue, loop.body)]
+        case ast.For(ast.Tuple([ast.Name(index), ast.Name(entry)]), ast.Call(ast.Name("enumerate"), [queue], [])):
+            return [_require_builtins("enumerate"), *_rewrite_enumerate(loop, queue, index, entry, function)]
+        # A queue that a pass may leave rotated has no known order in the first iteration either.
+        case ast.While(_, body, []) if rotations := [x for x in body if getattr(x, "forgets_order", False)]:
+            return [*rotations, loop]
+        case ast.While(test, body, []):
+            if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And) and len(test.values) == 2:
+                nonempty, test = test.values  # as in `while Q and skipped < len(Q)`
+                _require(ast.unparse(test).endswith(f"< len({ast.unparse(nonempty)})"))
+            match test:
+                case ast.Compare(ast.Name(counter), [ast.Lt()], [ast.Call(ast.Name("len"), [queue], [])]):
+                    _require(_is_place(queue, loop) and _starts_at_zero(counter, before))
+                    _require(_names(function).count(counter) == _names(loop).count(counter) + 1)
+                    return [_require_builtins("len"), *_rewrite_search(queue, counter, body)]
+    raise _NoMatch
+
+
+def _rewrite_pass(queue: ast.expr, body: Block) -> Block:
+    """Rewrite the body of `for _ in range(len(queue))`. A whole pass keeps the order of the entries that stay."""
+    entry, rest = _split_popped(queue, body)
+    keep = f"{ast.unparse(queue)}.append({entry})"
+    has_break = _has_exit(rest)
+
+    def leaf(block: Block) -> Block:
+        others = [x for x in block if ast.unparse(x) != keep]
+        _require(len(block) - len(others) < 2)
+        if len(others) < len(block):
+            _require(not _has_exit(block[: list(map(ast.unparse, block)).index(keep)]))  # the entry would be lost
+            return [*_hide(queue), *others]
+        return [_show(), _remove(queue, entry), *_hide(queue), *block]
+
+    tree = _map_leaves(rest, lambda node: ast.unparse(node) == keep, leaf, _hide(queue))
+    search = ast.For(ast.Name(entry, ast.Store()), _call(list, queue), [*_show_at_exits(tree), _show()], [])
+    enter = _intrinsic("enter_queue", queue, _queue_class(body), has_break)
+    enter.forgets_order = has_break  # type: ignore[attr-defined]
+    return [enter, search, _show()]
+
+
+def _rewrite_enumerate(loop: ast.For, queue: ast.expr, index: str, entry: str, function: ast.FunctionDef) -> Block:
+    """Rewrite `for index, entry in enumerate(queue)` if the index only serves to remove the entry."""
+    _require(_is_place(queue, loop) and entry not in _names(ast.Module(loop.body, []), ast.Store))
+    removals = (f"del {ast.unparse(queue)}[{index}]", f"{ast.unparse(queue)}.pop({index})")
+    _require(any(isinstance(x, ast.Delete | ast.Call) and ast.unparse(x) in removals for x in _walk(loop.body)))
+    take_snapshot, *body = _without_index(queue, index, entry, loop.body)
+    _require(index not in _names(ast.Module(body, [])) and _names(function).count(index) == _names(loop).count(index))
+    search = ast.For(ast.Name(entry, ast.Store()), queue, body, loop.orelse)
+    return [_intrinsic("enter_queue", queue, None, False), take_snapshot, search]
+
+
+def _rewrite_recursion(function: ast.FunctionDef) -> Block:
+    """Rewrite a function that handles the first ready entry, and then calls itself with the same arguments.
+
+    It may end with `return [item] + itself()` if it returns `[]` otherwise.
+    """
+    body = [x for x in function.body if not (isinstance(x, ast.Expr) and isinstance(x.value, ast.Constant))]
+    names = [x.arg for x in function.args.args]
+    has_yield = any(isinstance(x, ast.Yield | ast.YieldFrom) for x in ast.walk(function))
+    has_other_parameters = function.args.kwonlyargs or function.args.posonlyargs or function.args.vararg
+    _require(not has_yield and not has_other_parameters and set(names).isdisjoint(_names(function, ast.Store)))
+    found, results = "whether an entry was found", "the results so far"
+    items: list[ast.expr]
+    match body:
+        case [ast.For(_, _, [ast.If(_, taken, [])], []) as loop, *last] if len(last) < 2:
+            ends_with = ast.unparse(last[0]) if last else "return"
+        case _:
+            raise _NoMatch
+    match taken:
+        case [*steps, ast.Expr(call), ast.Return(None) | ast.Break()] if ends_with == "return":
+            items = []
+        case [*steps, ast.Return(ast.Call() as call)] if ends_with.startswith("return"):
+            items = []
+        case [*steps, ast.Return(ast.BinOp(ast.List(items), ast.Add(), call) | ast.List([*items, ast.Starred(call)]))]:
+            _require(ends_with == "return []")
+            last = [ast.Return(ast.Name(results, ast.Load()))]
+        case _:
+            raise _NoMatch
+    as_method = f"{''.join(names[:1])}.{function.name}({', '.join(names[1:])})"
+    _require(ast.unparse(call) in (as_method, f"{function.name}({', '.join(names)})"))
+    _require(not any(isinstance(x, ast.Return | ast.Break | ast.Continue) for x in _walk(steps)))
+    (choice,) = loop.body
+    assert isinstance(call, ast.Call) and isinstance(choice, ast.If)
+    collect = ast.AugAssign(ast.Name(results, ast.Store()), ast.Add(), ast.List(items, ast.Load()))
+    is_itself = _intrinsic("require_current_function", call.func, ast.unparse(call) == as_method)
+    choice.body = [*steps, *([collect] if items else []), is_itself, _assign(found, ast.Constant(True)), ast.Break()]
+    ends = ast.If(ast.Name(found, ast.Load()), [], [ast.Break()])
+    repeat = ast.copy_location(
+        ast.While(ast.Constant(True), [_assign(found, ast.Constant(False)), loop, ends], []), loop
+    )
+    return [_assign(results, ast.List([], ast.Load())), repeat, *last]
+
+
+def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
+    """Rewrite the body of `while counter < len(queue)`, which rotates the queue or else indexes it by the counter."""
+    _require(not _has_exit(body))
+    step, reset = f"{counter} += 1", f"{counter} = 0"
+    try:
+        entry, rest = _split_popped(queue, body)
+        rotates, skip, hide = True, [step, f"{ast.unparse(queue)}.append({entry})"], _hide(queue)
+    except _NoMatch:
+        entry, rotates, skip, hide = f"the entry at {counter}", False, [step], []
+        rest = _without_index(queue, counter, entry, body)
+    found, drops = f"whether an entry was found for {counter}", list[Block]()
+
+    def is_mark(node: ast.stmt) -> bool:
+        return ast.unparse(node) in (*skip, reset)
+
+    def leaf(block: Block) -> Block:
+        others, marks = [x for x in block if not is_mark(x)], sorted(map(ast.unparse, filter(is_mark, block)))
+        if not rotates:  # the index must be used before it changes
+            _require(entry not in _names(ast.Module(list(dropwhile(lambda x: not is_mark(x), block)), [])))
+        if marks == sorted(skip):
+            return [*hide, *others]
+        taken = [_show(), _remove(queue, entry)] if rotates else []
+        leave = [_assign(found, ast.Constant(True)), ast.Break()]
+        if marks == [reset]:
+            return [*taken, *others, *leave]
+        # The entry is dropped, and the count of skipped ones goes on. So nothing else may change.
+        _require(rotates and not marks and not _names(ast.Module(others, []), ast.Store))
+        drops.append(block)
+        return [*hide, *others, *taken, *leave]
+
+    tree = _map_leaves(rest, is_mark, leaf, hide)
+    if drops:
+        hide = _hide(queue, is_read_only=True)
+        tree = _map_leaves(rest, is_mark, leaf, hide)
+    _require(counter not in _names(ast.Module(tree, [])))
+    search = ast.For(ast.Name(entry, ast.Store()), _call(list, queue), [*tree, _show()], [])
+    search.is_search = True  # type: ignore[attr-defined]
+    ends = ast.If(ast.Name(found, ast.Load()), [], [ast.Break()])
+    repeat = ast.While(ast.Constant(True), [_assign(found, ast.Constant(False)), search, _show(), ends], [])
+    return [_intrinsic("enter_queue", queue, _queue_class(body) if rotates else None, rotates), repeat]
+
+
+def _show_at_exits(block: Block) -> Block:
+    """Make the queue readable again before each statement that leaves an iteration."""
+    found: Block = []
+    for node in block:
+        if isinstance(node, ast.If):
+            node = ast.copy_location(ast.If(node.test, _show_at_exits(node.body), _show_at_exits(node.orelse)), node)
+        found += [_show(), node] if isinstance(node, ast.Break | ast.Return) else [node]
+    return found
+
+
+def _map_leaves(
+    block: Block, is_mark: Callable[[ast.stmt], bool], leaf: Callable[[Block], Block], hide: Block
+) -> Block:
+    """Turn a loop body into a tree in which no marked statement is inside a further `if`, and rewrite its leaves.
+
+    `hide` comes before the tests. Raises _NoMatch if a marked statement is anywhere else than in a leaf.
+    """
+    leaves = 0
+
+    def has_mark(node: ast.stmt) -> bool:
+        return any(isinstance(x, ast.stmt) and (is_mark(x) or isinstance(x, ast.Continue)) for x in ast.walk(node))
+
+    def visit(statements: Block) -> Block:
+        nonlocal leaves
+        for i, node in enumerate(statements):
+            if isinstance(node, ast.Continue | ast.Break | ast.Return):
+                statements = statements[: i if isinstance(node, ast.Continue) else i + 1]
+                break
+            if has_mark(node) and not is_mark(node):
+                _require(isinstance(node, ast.If) and not any(map(has_mark, statements[:i])))
+                _require(not _has_exit(statements[:i]))
+                assert isinstance(node, ast.If)
+                yes, no = (visit([*branch, *statements[i + 1 :]]) for branch in (node.body, node.orelse))
+                return [*hide, *statements[:i], ast.copy_location(ast.If(node.test, yes, no), node)]
+        leaves += 1
+        _require(leaves <= MAX_LEAVES)
+        return leaf(statements)
+
+    _require(any(isinstance(x, ast.stmt) and is_mark(x) for x in _walk(block)))
+    return visit(block)
+
+
+def _split_popped(queue: ast.expr, body: Block) -> tuple[str, Block]:
+    """For a body that begins with `entry = queue.popleft()`, return the name of the entry and the other statements."""
+    match body:
+        case [ast.Assign(targets, source), *rest] if len(targets) == 1:
+            _require(ast.unparse(source) in (f"{ast.unparse(queue)}.popleft()", f"{ast.unparse(queue)}.pop(0)"))
+            _require(isinstance(targets[0], ast.Name))
+            entry = ast.unparse(targets[0])
+            _require(entry not in _names(ast.Module(rest, []), ast.Store))
+            return entry, rest
+    raise _NoMatch
+
+
+def _queue_class(body: Block) -> type:
+    """Return the class that has the method by which the body takes its entry."""
+    return deque if ast.unparse(body[0]).endswith("popleft()") else list
+
+
+def _without_index(queue: ast.expr, counter: str, entry: str, body: Block) -> Block:
+    """Replace `queue[counter]`, `queue.pop(counter)` and `del queue[counter]` by code that names the entry."""
+    text, snapshot = ast.unparse(queue), f"the queue at {counter}"
+
+    def checked(name: str) -> ast.expr:
+        return _call(Intrinsic(name), queue, ast.Name(snapshot, ast.Load()), ast.Name(entry, ast.Load()))
+
+    class Replace(ast.NodeTransformer):
+        def visit(self, node: ast.AST) -> Any:
+            if isinstance(node, ast.Delete) and ast.unparse(node) == f"del {text}[{counter}]":
+                return ast.copy_location(ast.Expr(checked("remove_indexed")), node)
+            if isinstance(node, ast.Call) and ast.unparse(node) == f"{text}.pop({counter})":
+                return ast.copy_location(checked("pop_indexed"), node)
+            if isinstance(getattr(node, "ctx", None), ast.Load) and ast.unparse(node) == f"{text}[{counter}]":
+                return ast.copy_location(checked("read_indexed"), node)
+            return self.generic_visit(node)
+
+    take_snapshot = ast.copy_location(_assign(snapshot, _call(list, queue)), body[0])
+    return [take_snapshot, *(Replace().visit(node) for node in deepcopy(body))]
+
+
+def _starts_at_zero(counter: str, before: Block) -> bool:
+    """Return whether one of the statements sets the variable to 0, alone or in a tuple of targets."""
+    for node in before:
+        match node:
+            case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)) if len(targets) == len(values):
+                pairs = list(zip(targets, values, strict=True))
+            case ast.Assign([target], value) | ast.AnnAssign(target, _, ast.expr() as value):
+                pairs = [(target, value)]
+            case _:
+                continue
+        if any((ast.unparse(target), ast.unparse(value)) == (counter, "0") for target, value in pairs):
+            return True
+    return False
+
+
+def _is_place(queue: ast.expr, loop: ast.stmt) -> bool:
+    """Return whether the expression only selects a part of a variable, which the loop does not assign."""
+    is_plain = all(
+        isinstance(x, ast.Name | ast.Attribute | ast.Subscript | ast.Constant | ast.Load) for x in ast.walk(queue)
+    )
+    return is_plain and set(_names(queue)).isdisjoint(_names(loop, ast.Store))
+
+
+def _names(node: ast.AST, context: type = ast.expr_context) -> list[str]:
+    return [x.id for x in ast.walk(node) if isinstance(x, ast.Name) and isinstance(x.ctx, context)]
+
+
+def _walk(block: Block) -> Iterator[ast.AST]:
+    return ast.walk(ast.Module(block, []))
+
+
+def _has_exit(block: Block) -> bool:
+    return any(isinstance(node, ast.Break | ast.Return) for node in _walk(block))
+
+
+def _require(fits: bool) -> None:
+    if not fits:
+        raise _NoMatch
+
+
+def _call(function: Any, *args: Any) -> ast.expr:
+    return ast.Call(ast.Constant(function), [x if isinstance(x, ast.expr) else ast.Constant(x) for x in args], [])
+
+
+def _intrinsic(name: str, *args: Any) -> ast.stmt:
+    return ast.Expr(_call(Intrinsic(name), *args))
+
+
+def _assign(name: str, value: ast.expr) -> ast.stmt:
+    return ast.Assign([ast.Name(name, ast.Store())], value)
+
+
+def _remove(queue: ast.expr, entry: str) -> ast.stmt:
+    return ast.Expr(ast.Call(ast.Attribute(queue, "remove", ast.Load()), [ast.Name(entry, ast.Load())], []))
+
+
+def _show() -> ast.stmt:
+    return _intrinsic("show_queue")
+
+
+def _hide(queue: ast.expr, is_read_only: bool = False) -> Block:
+    """Return the statements after which the queue cannot be read: Python has it without the entry, and rotated."""
+    return [_show(), _intrinsic("hide_queue", queue, is_read_only)]
+
+
+def _require_builtins(*names: str) -> ast.stmt:
+    """Return the check that these names have their usual meaning."""
+    return _intrinsic("require_builtins", *names)

@@ -1,0 +1,113 @@
+"""Rewrites a `match` statement into `if` statements, from syntax tree to syntax tree.
+
+    match signal.control:          subject = signal.control
+        case ("ack", t):           if isinstance(subject, SEQUENCES) and len(subject) == 2 and subject[0] == "ack":
+            acknowledge(t)             t = subject[1]
+                                       acknowledge(t)
+
+Patterns of values, names, sequences, mappings and classes are supported. A `match` with any other pattern stays as it
+is, and the evaluator then refuses it.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+from collections import deque
+from typing import Any
+
+_SEQUENCES = (tuple, list, range, deque)
+MAX_GUARDS = 6
+"""The limit on guarded cases, since each `case ... if` duplicates the cases after it."""
+
+
+class _UnsupportedPattern(Exception):
+    """A pattern that cannot be rewritten, such as one with `**rest`."""
+
+
+def match_to_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
+    """Rewrite `match` as `if` statements, with the subject in `name`; empty if a pattern is unsupported."""
+    rest: list[ast.stmt] = []
+    if sum(case.guard is not None for case in node.cases) > MAX_GUARDS:
+        return []
+    for case in reversed(node.cases):
+        body: list[ast.stmt] = []
+        try:
+            test = _pattern_test(case.pattern, ast.Name(name, ast.Load()), body)
+        except _UnsupportedPattern:
+            return []
+        body += [ast.If(case.guard, case.body, rest)] if case.guard else case.body
+        rest = [ast.copy_location(ast.If(test, body, rest), case.pattern)]
+    return [build_assignment(name, node.subject), *rest]
+
+
+def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> ast.expr:
+    """Build the test that the subject matches, and add the pattern's assignments to `bindings`."""
+    match pattern:
+        case ast.MatchValue(value):
+            return ast.Compare(subject, [ast.Eq()], [value])
+        case ast.MatchSingleton(single):
+            same = ast.Compare(subject, [ast.Is() if single is None else ast.Eq()], [_constant(single)])
+            return ast.BoolOp(ast.And(), [build_call(isinstance, subject, type(single)), same])
+        case ast.MatchAs(inner, name):
+            bindings += [build_assignment(name, subject)] if name else []
+            return _pattern_test(inner, subject, bindings) if inner else _constant(True)
+        case ast.MatchOr(options) if not any(getattr(n, "name", None) for n in ast.walk(pattern)):
+            return ast.BoolOp(ast.Or(), [_pattern_test(one, subject, bindings) for one in options])
+        case ast.MatchSequence([*parts, ast.MatchStar(name)]):
+            length = ast.Compare(build_call(len, subject), [ast.GtE()], [_constant(len(parts))])
+            items = [_pattern_test(part, _item(subject, i), bindings) for i, part in enumerate(parts)]
+            rest = ast.Subscript(build_call(list, subject), ast.Slice(_constant(len(parts)), None, None), ast.Load())
+            bindings += [build_assignment(name, rest)] if name else []
+            return ast.BoolOp(ast.And(), [build_call(isinstance, subject, _SEQUENCES), length, *items])
+        case ast.MatchMapping(keys, parts, None) if all(isinstance(key, ast.Constant) for key in keys):
+            tests = [build_call(isinstance, subject, dict), *(ast.Compare(key, [ast.In()], [subject]) for key in keys)]
+            values = (ast.Subscript(subject, key, ast.Load()) for key in keys)
+            items = [_pattern_test(part, value, bindings) for part, value in zip(parts, values, strict=True)]
+            return ast.BoolOp(ast.And(), [*tests, *items])
+        case ast.MatchSequence(parts):
+            length = ast.Compare(build_call(len, subject), [ast.Eq()], [_constant(len(parts))])
+            items = [_pattern_test(part, _item(subject, i), bindings) for i, part in enumerate(parts)]
+            return ast.BoolOp(ast.And(), [build_call(isinstance, subject, _SEQUENCES), length, *items])
+        case ast.MatchClass(ast.Name("int" | "tuple" | "list" | "dict") as kind, [whole], [], []):
+            is_builtin = build_call(_is_builtin_instance, subject, kind, getattr(builtins, kind.id))
+            return ast.BoolOp(ast.And(), [is_builtin, _pattern_test(whole, subject, bindings)])
+        case ast.MatchClass(kind, parts, names, named):
+            fields = [*(_item(build_call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
+            pairs = zip(fields, parts + named, strict=True)
+            items = [_pattern_test(x, build_call(getattr, subject, n), bindings) for n, x in pairs]
+            return ast.BoolOp(ast.And(), [build_call(_is_instance, subject, kind, len(parts), tuple(names)), *items])
+    raise _UnsupportedPattern
+
+
+def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, ...]) -> bool:
+    """Test a class pattern, as code that is executed symbolically. Python raises TypeError for unfit fields."""
+    if not isinstance(subject, (kind,)):
+        return False
+    assert not positional or (isinstance(kind.__match_args__, tuple) and positional <= len(kind.__match_args__))
+    assert not positional or not any(name in kind.__match_args__[:positional] for name in keywords)
+    return True
+
+
+def _is_builtin_instance(subject: Any, named: Any, builtin: Any) -> bool:
+    """Test a pattern such as `int(x)`, whose name the model must not have redefined. It is executed symbolically."""
+    assert isinstance(builtin(), named)
+    return isinstance(subject, builtin)
+
+
+def build_assignment(name: str, value: ast.expr) -> ast.stmt:
+    """Build the statement `name = value`."""
+    return ast.Assign([ast.Name(name, ast.Store())], value)
+
+
+def _constant(value: Any) -> ast.expr:
+    return value if isinstance(value, ast.expr) else ast.Constant(value)
+
+
+def build_call(function: Any, *args: Any) -> ast.expr:
+    """Build a call of the function object itself, whatever its name means in the model."""
+    return ast.Call(_constant(function), list(map(_constant, args)), [])
+
+
+def _item(sequence: ast.expr, index: int) -> ast.expr:
+    return ast.Subscript(sequence, _constant(index), ast.Load())

@@ -1,0 +1,78 @@
+"""Moves a `raise` behind its `for` loop, where `exceptions` can follow it to a handler.
+
+    for k in stamp:                   raises = False
+        if stamp[k] > clock[k]:       for k in stamp:
+            raise NotYet(k)               if stamp[k] > clock[k]:
+                                              keep_in_error(k); raises = True; break
+                                      if raises:
+                                          raise NotYet
+
+A handler can only print the error, so `keep_in_error` stands for all that happens to its arguments. Only errors that
+an `except` or a `suppress` of the file names are moved, since `break` makes a loop harder to summarise.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ..values import Intrinsic
+
+
+class _Raise(NamedTuple):
+    """The statement `raise name(*args)` in a block."""
+
+    block: list[ast.stmt]
+    statement: ast.stmt
+    name: str
+    args: list[ast.expr]
+
+
+def move_raises_out_of_loops(tree: ast.Module) -> ast.Module:
+    """Rewrite, in place, each loop that raises one class of caught errors."""
+    _Mover(set(_caught_names(tree))).visit(tree)
+    return tree
+
+
+def _caught_names(tree: ast.Module) -> Iterator[str]:
+    for node in ast.walk(tree):
+        match node:
+            case ast.ExceptHandler(ast.expr() as named) | ast.withitem(named):
+                yield from (one.id for one in ast.walk(named) if isinstance(one, ast.Name))
+
+
+class _Mover(ast.NodeTransformer):
+    def __init__(self, caught: set[str]) -> None:
+        self.caught = caught
+
+    def visit_For(self, node: ast.For) -> ast.stmt | list[ast.stmt]:
+        self.generic_visit(node)
+        raises = [one for one in _find_raises(node.body) if one.name in self.caught]
+        if len({one.name for one in raises}) != 1:
+            return node
+        flag = f"whether line {node.lineno} raises"  # no variable of the model can have this name
+        for block, statement, _, args in raises:
+            keep_in_error = ast.Constant(Intrinsic("keep_in_error"))  # type: ignore[arg-type]
+            shown = ast.Expr(ast.Call(keep_in_error, args, []))
+            at = block.index(statement)
+            block[at : at + 1] = [ast.copy_location(x, statement) for x in (shown, _set(flag, True), ast.Break())]
+        moved = ast.copy_location(ast.Raise(ast.Name(raises[0].name, ast.Load()), None), raises[0].statement)
+        after = ast.If(ast.Name(flag, ast.Load()), [moved], [])
+        return [ast.copy_location(_set(flag, False), node), node, ast.copy_location(after, node)]
+
+
+def _find_raises(block: list[ast.stmt]) -> Iterator[_Raise]:
+    """Yield the `raise` statements of a loop body that lie in no other statement than `if`."""
+    for statement in block:
+        match statement:
+            case ast.If(_, yes, no):
+                yield from (*_find_raises(yes), *_find_raises(no))
+            case ast.Raise(ast.Name(name), None):
+                yield _Raise(block, statement, name, [])
+            case ast.Raise(ast.Call(ast.Name(name), args, []), None):
+                yield _Raise(block, statement, name, args)
+
+
+def _set(flag: str, value: bool) -> ast.stmt:
+    return ast.Assign([ast.Name(flag, ast.Store())], ast.Constant(value))

@@ -1,0 +1,213 @@
+"""Rewrites `while` loops over a buffer (a process's undelivered packets) to the normal form that `buffer_loops` needs.
+
+That module makes each iteration a step, so an iteration must leave the buffer as the state would store it. Three
+rewritings of the syntax tree bring common ways to write such a loop into that form:
+
+- An assignment that stands both before the loop and at the end of its body moves to the start of the body.
+- A `return` in `while True` becomes `break`, and the `return` follows the loop (`_hoist_return`).
+- An inner `for` removes each entry when it handles it, and not all of them before or after it (`_remove_eagerly`).
+
+A loop that fits no pattern stays as it is. Some conditions for a rewriting to be exact depend on values, not on syntax.
+For these, statements are inserted that make the evaluator raise Unsupported if the condition fails.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Sequence
+from copy import deepcopy
+from typing import Any
+
+from ..introspection.definitions import find_definition
+from ..introspection.names import assigned_names, has_jump, mentioned_names, walk_scope
+from ..values import Intrinsic
+from ..values.scopes import Scope
+from .desugaring import inner_blocks
+
+
+def body_with_test(loop: ast.While) -> list[ast.stmt]:
+    """Return the body of an equivalent `while True` loop."""
+    return [ast.copy_location(ast.If(loop.test, [], [ast.copy_location(ast.Break(), loop)]), loop), *loop.body]
+
+
+def normalise_loops(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.stmt]:
+    """Return equivalent statements in which the `while` loops are in normal form."""
+    result: list[ast.stmt] = []
+    for node in statements:
+        if not isinstance(node, ast.While) or node.orelse:
+            result.append(node)
+            continue
+        continues = any(isinstance(n, ast.Continue) for n in walk_scope(node.body))
+        # `x = f(); while x: ...; x = f()` becomes `while True: x = f(); if not x: break; ...`.
+        if result and isinstance(result[-1], ast.Assign) and _same_syntax(result[-1], node.body[-1]) and not continues:
+            rotated = [result.pop(), *body_with_test(node)[:-1]]
+            node = ast.copy_location(ast.While(_true_constant(node), rotated, []), node)
+        result += _hoist_return(ast.copy_location(ast.While(node.test, _remove_eagerly(node.body, scope), []), node))
+    return result
+
+
+def _true_constant(node: ast.stmt) -> ast.expr:
+    return ast.copy_location(ast.Constant(True), node)
+
+
+def _same_syntax(a: ast.AST, b: ast.AST) -> bool:
+    return ast.dump(a) == ast.dump(b)
+
+
+def _hoist_return(loop: ast.While) -> list[ast.stmt]:
+    """Rewrite a loop whose only exit is one `return` as a loop with `break`, followed by that `return`."""
+    exits: list[ast.stmt] = []
+
+    def visit(block: list[ast.stmt]) -> None:
+        """Replace the exits of the `while` loop by `break`. The body of an inner `for` is left alone."""
+        for i, node in enumerate(block):
+            if isinstance(node, ast.Return | ast.Break):
+                exits.append(node)
+                block[i] = ast.copy_location(ast.Break(), node)
+            for owner, name in inner_blocks(node):
+                visit(getattr(owner, name))
+
+    visit((rewritten := deepcopy(loop)).body)
+    is_plain = not any(isinstance(n, ast.Match | ast.Return) for n in walk_scope(rewritten.body))
+    if is_plain and _same_syntax(loop.test, _true_constant(loop)) and [type(node) for node in exits] == [ast.Return]:
+        return [rewritten, *exits]
+    return [loop]
+
+
+def _remove_eagerly(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
+    """Rewrite a loop body so that an inner `for` removes each buffer entry in the iteration that handles it."""
+    for i, node in enumerate(body):
+        if isinstance(node, ast.For):
+            after = ast.unparse(body[i + 1]) if i + 1 < len(body) else ""
+            for j in range(i):
+                before = re.sub(r"^(\w+): .* = ", r"\1 = ", ast.unparse(body[j]))  # without its annotation
+                if other := _rewrite_rest_list(before, _with_else(deepcopy(node)), after, scope):
+                    return [*body[:j], *body[j + 1 : i], other, *body[i + 2 :]]
+            if others := _rewrite_set_difference(deepcopy(node), after, scope):
+                return [*body[:i], *others, *body[i + 2 :]]
+            for j in (j for j in (i - 1, i + 1) if 0 <= j < len(body)):
+                if other := _rewrite_filtered_list(body[:j], body[j], deepcopy(node), scope):
+                    return [other if x is node else x for x in body if x is not body[j]]
+    return body
+
+
+def _parse_statement(text: str, near: ast.stmt) -> Any:
+    """Parse one statement, and give it the source line of `near` for error messages."""
+    found = ast.parse(text).body[0]
+    for node in ast.walk(found):
+        ast.copy_location(node, near)
+    return found
+
+
+def _call_check(name: str, near: ast.stmt, *arguments: str) -> ast.stmt:
+    """Build the statement that calls one of the checks in `library.intrinsics`."""
+    statement = _parse_statement(f"check({', '.join(arguments)})", near)
+    statement.value.func = ast.copy_location(ast.Constant(Intrinsic(name)), near)  # type: ignore[arg-type]
+    return statement  # type: ignore[no-any-return]
+
+
+def _count_uses(name: str, scope: Scope) -> int:
+    """Return how often the name occurs in the current function."""
+    return mentioned_names(find_definition(scope.function)).count(name)
+
+
+def _with_else(loop: ast.For) -> ast.For:
+    """Rewrite `if ...: ...; continue` in the body of a loop as an `if` whose `else` has the statements after it."""
+    for i, node in enumerate(loop.body):
+        match node:
+            case ast.If(_, [*others, ast.Continue()], []):
+                node.body, node.orelse, loop.body = others, loop.body[i + 1 :], loop.body[: i + 1]
+                break
+    return loop
+
+
+def _hide_buffer(buffer: ast.expr, loop: ast.For, scope: Scope) -> tuple[list[ast.stmt], list[ast.stmt], bool]:
+    """Return the statements that hide a buffer from a loop's body and show it again, and whether that is enough."""
+    match buffer:
+        case ast.Attribute(ast.Name(root), field) | ast.Subscript(ast.Name(root), ast.Constant(str(field))):
+            hide, show = ([_call_check("hide_field", loop, root, repr(field), x)] for x in ("True", "False"))
+            return hide, show, root not in assigned_names([loop]) and not has_jump(loop.body)
+        case ast.Name(name):
+            return [], [], _is_independent_of(loop, [name], scope)
+    return [], [], False
+
+
+def _rewrite_filtered_list(before: list[ast.stmt], removal: ast.stmt, loop: ast.For, scope: Scope) -> ast.For | None:
+    """Rewrite `for p in ready: ...` next to the `removal`, `buffer = [x for x in buffer if x not in ready]`.
+
+    Each iteration then removes its own entry. The removal may also repeat the test by which one of the statements
+    `before` it has chosen `ready`, negated. Returns None if the statements do not fit.
+    """
+    match removal, loop:
+        case (
+            ast.Assign([target], ast.ListComp(ast.Name(x), [ast.comprehension(ast.Name(y), buffer, [test])])),
+            ast.For(ast.Name(p), ast.Name(ready), _, []),
+        ) if x == y != ready and (text := ast.unparse(buffer)) == ast.unparse(target):
+            is_complement = ast.unparse(test) == f"{x} not in {ready}"
+            if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
+                choice = f"{ready} = [{x} for {x} in {text} if {ast.unparse(test.operand)}]"
+                earlier = [one for one in map(ast.unparse, before) if one != f"if not {ready}:\n    break"]
+                is_complement = earlier[-1:] == [choice]
+            hide, show, is_safe = _hide_buffer(buffer, loop, scope)
+            if is_complement and is_safe and _is_independent_of(loop, [ready], scope):
+                remove = [_parse_statement(one, removal) for one in (f"{text} = [*{text}]", f"{text}.remove({p})")]
+                loop.body = [*remove, *hide, *loop.body, *show]
+                loop.iter = _parse_statement(f"{ready} + []", loop).value  # refuses an iterator
+                return loop
+    return None
+
+
+def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For | None:
+    """Rewrite `rest = []; for p in buffer: if ...: ... else: rest.append(p)` followed by `buffer = rest`.
+
+    `before` is the text of an earlier statement, and `after` that of the next. The three become one loop, in essence:
+
+        for p in buffer[:]:
+            if ...: buffer = buffer[:]; buffer.remove(p); ...
+
+    The buffer now shrinks earlier than in Python, so the body must not read it. For a variable the syntax shows that. A
+    field such as `state.buffer` is hidden while the body runs. Returns None if the loop does not fit.
+    """
+    rest, buffer = before.removesuffix(" = []"), ast.unparse(loop.iter)
+    hide, show, is_safe = _hide_buffer(loop.iter, loop, scope)
+    match loop:
+        case ast.For(ast.Name(p), _, [*first, ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
+            # `before` must be `rest = []`, and `rest` may occur only there, in the `append` and in `after`.
+            is_safe = is_safe and rest != before and _count_uses(rest, scope) == 3
+            is_safe = is_safe and p not in assigned_names([*first, test])
+            for taken, kept in ((yes, no), (no, yes)) if is_safe else ():
+                if list(map(ast.unparse, kept[-1:])) == [f"{rest}.append({p})"] and p not in assigned_names(kept):
+                    removal = (_parse_statement(x, loop) for x in (f"{buffer} = {buffer}[:]", f"{buffer}.remove({p})"))
+                    taken[:] = [*show, *removal, *hide, *taken]
+                    loop.body = [*hide, *loop.body, *show]
+                    kept[-1] = _parse_statement("pass", loop)
+                    loop.iter = _parse_statement(f"{buffer}[:]", loop).value
+                    return loop
+    return None
+
+
+def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast.stmt]:
+    """Rewrite `for p in ready: ...` followed by `buffer -= set(ready)`.
+
+    Each iteration then begins with `buffer -= set([p])`. Returns no statements if the loop does not fit.
+    """
+    match loop:
+        case ast.For(ast.Name(p), ast.Name(ready), _, []):
+            # Matches `buffer -= set(ready)` and `buffer = buffer - set(ready)`, also with `frozenset`.
+            pattern = rf"(?P<removal>(?P<buffer>\w+) (?:-=|= (?P=buffer) -) (?P<kind>set|frozenset))\({ready}\)"
+            if not (found := re.fullmatch(pattern, after)):
+                return []
+            buffer = found["buffer"]
+            is_plain = scope.is_builtin(found["kind"]) and len({buffer, ready, p}) == 3
+            if is_plain and _is_independent_of(loop, [buffer, ready], scope):
+                loop.body.insert(0, _parse_statement(f"{found['removal']}([{p}])", loop))
+                # `-=` changes the set in place, which another name for it would now see earlier.
+                checks = [_call_check("require_one_name", loop, buffer)] if "-=" in after else []
+                return [*checks, _parse_statement(f"[*{ready}]", loop), loop]  # that refuses an iterator
+    return []
+
+
+def _is_independent_of(loop: ast.For, names: list[str], scope: Scope) -> bool:
+    """Return whether the loop has no `break` or `continue`, and no iteration uses these variables."""
+    return not has_jump(loop.body) and {*mentioned_names(*loop.body), *scope.captured}.isdisjoint(names)

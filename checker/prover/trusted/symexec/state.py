@@ -1,0 +1,221 @@
+"""The state of symbolic execution: all that changes while one method of a model is executed.
+
+The two central parts are the *path condition*, under which the current code runs, and the *obligations*: the side
+conditions without which Python would raise an error. The proof must establish them later.
+
+    with state.assuming(k_is_in_d):                      # as in the body of `if k in d:`
+        state.require(k_is_in_d, "the dict has the key")  # follows from the path condition, so nothing is recorded
+    state.require(k_is_in_d, "the dict has the key")      # recorded as an obligation
+
+Variables are in the `scope`. The contents of mutable objects are in *slots*, hidden variables of the same scope, and a
+*site* is where objects are created (see `values.heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import NamedTuple
+
+from ..smt import terms as smt
+from ..smt.solver import is_valid
+from ..smt.terms import Term
+from . import values as sym
+from .context import Translation
+from .errors import Unsupported
+from .introspection.names import Definition
+from .values import SymCollection, Value
+from .values.heap import CHANGE_ADVICE, Heap, Sharing, Site, Variables, find_ancestors
+from .values.item_order import HeadChoices
+from .values.scopes import OneShotIterator, Scope, Slice, StarArgument
+
+MAX_NODES = 200_000
+"""The maximum number of expressions and statements that are executed for one method of a model."""
+Catcher = Callable[[type[Exception], Term], None]
+"""Tells a `try` statement that an exception is raised under a condition."""
+
+
+class Obligation(NamedTuple):
+    """A side condition without which the code at `location` raises an error, or differs from its formulas."""
+
+    formula: Term
+    text: str
+    location: tuple[str, int]
+
+
+class State:
+    """The state of one execution. Its methods only keep these records; they execute no code."""
+
+    scope: Scope
+    """The variables of the running function. It is unset outside a call."""
+
+    def __init__(self, translation: Translation, location: tuple[str, int] = ("", 0)) -> None:
+        self.translation = translation
+
+        # The formulas so far.
+        self.path = smt.TRUE  # the path condition
+        self.obligations: list[Obligation] = []
+        self.choices: HeadChoices | None = None  # the first items taken from queues; None in a model without queues
+
+        # Where the execution is.
+        self.location = location  # the file and the line
+        self.call_stack: list[Definition] = []
+        self.is_nested = False  # whether the execution goes on in a call that another evaluator has begun
+        self.depth = 0  # the number of enclosing loops that are executed for an arbitrary item
+        self.loop_variables: tuple[Term, ...] = ()  # the variables that stand for those items
+        self.catch: Catcher | None = None  # the enclosing `try`
+        self.target_name = ""  # the target of the current assignment, after which errors name new objects
+        self._statement_path = smt.TRUE  # the path condition at the start of the current statement
+        self._nodes = 0
+
+        # Mutable objects and iterators.
+        self.heap = Heap()
+        self.input_slots: Variables = {}  # the slots of the arguments of the outermost call
+        self.iterators: list[OneShotIterator] = []
+
+        # What single modules remember from one operation to the next.
+        self.collection_by_size: dict[Term, SymCollection] = {}  # `sizes`: the argument of each `len`
+        self.all_keys: dict[
+            Site, SymCollection
+        ] = {}  # `dicts`: the last result of `with_all_keys` for each defaultdict
+        self.iterated_dicts: dict[Site, SymCollection] = {}  # those of them that an enclosing loop goes through
+        self.consumed_calls: set[ast.expr] = set()  # `expressions`: the arguments of `list(...)` and `tuple(...)`
+        self.consumed_function: Value = None  # the function of the call that is about to run, if it is such an argument
+        self.barrier_before_queue: tuple[int, str] | None = None  # `intrinsics`: what `show_queue` restores
+
+    @contextmanager
+    def assuming(self, test: Term, loop: tuple[Term, ...] | None = None) -> Iterator[None]:
+        """Execute the block with `test` added to the path condition; in one more loop, if its variables are given."""
+        before = self.path, self.depth, self.loop_variables
+        self.path = smt.and_(self.path, test)
+        if loop is not None:
+            self.depth += 1
+            self.loop_variables += loop
+        try:
+            with self.catching(self.catch if loop is None else None):
+                yield
+        finally:
+            self.path, self.depth, self.loop_variables = before
+
+    def require(self, condition: Term, text: str) -> None:
+        """Record the condition as a proof obligation, unless it is valid under the path condition."""
+        formula = smt.implies(self.path, condition)
+        if not is_valid(formula):
+            self.obligations.append(Obligation(formula, text, self.location))
+
+    def unwrap(self, value: Value) -> Value:
+        """Return the value without its None case, and require that it is not None here."""
+        if isinstance(value, sym.Maybe):
+            self.require(value.test, "the value is not None")
+            return value.value
+        return value
+
+    @contextmanager
+    def catching(self, catch: Catcher | None) -> Iterator[None]:
+        """Offer the exceptions of the block to `catch`. With None, the proof must show that there are none."""
+        before, self.catch = self.catch, catch
+        try:
+            yield
+        finally:
+            self.catch = before
+
+    def raise_unless(self, condition: Term, error: type[Exception], *args: Value) -> None:
+        """Note that Python raises `error(*args)` exactly if the condition is false. The caller also `require`s it."""
+        if self.catch:
+            self.heap.error_arguments += args
+            self.catch(error, smt.and_(self.path, smt.not_(condition)))
+
+    @contextmanager
+    def read_only(self, reason: str, advice: str = CHANGE_ADVICE) -> Iterator[None]:
+        """Refuse changes of the existing objects in the block, which Python may run at another time, or not once."""
+        heap, before = self.heap, (self.heap.barrier, self.heap.barrier_reason, self.heap.barrier_advice)
+        heap.barrier, heap.barrier_reason, heap.barrier_advice = heap.count, reason, advice
+        try:
+            with self.catching(None):
+                yield
+        finally:
+            heap.barrier, heap.barrier_reason, heap.barrier_advice = before
+
+    @contextmanager
+    def iterating(self, iterable: Value) -> Iterator[None]:
+        """Execute the body of a loop. If it goes through a defaultdict or a view of one, reading must add no key."""
+        before, is_lazy = self.iterated_dicts, isinstance(iterable, OneShotIterator)
+        sites = iterable.reads if is_lazy else find_ancestors(iterable)
+        self.iterated_dicts = before | {x: self.all_keys[x] for x in sites & self.all_keys.keys()}
+        try:
+            yield
+        finally:
+            self.iterated_dicts = before
+
+    @contextmanager
+    def at_node(self, node: ast.expr | ast.stmt) -> Iterator[None]:
+        """Attribute the errors and obligations of the block to the line of this node."""
+        before, self.location = self.location, (self.scope.function.__code__.co_filename, node.lineno)
+        self._nodes += 1
+        try:
+            if self._nodes > MAX_NODES:
+                raise Unsupported(f"the step has more than {MAX_NODES:,} operations", "nest fewer loops and calls")
+            yield
+        except Unsupported as error:
+            raise error.at(self.location) from None
+        finally:
+            self.location = before
+
+    @contextmanager
+    def in_scope(self, scope: Scope) -> Iterator[None]:
+        """Execute the block in another scope."""
+        before, self.scope = getattr(self, "scope", scope), scope
+        try:
+            yield
+        finally:
+            self.scope = before
+
+    @contextmanager
+    def in_statement(self) -> Iterator[None]:
+        """Execute a statement. Its changes are unconditional, unless a part of an expression makes them."""
+        before = self._statement_path, self.target_name
+        self._statement_path, self.target_name = self.path, ""
+        try:
+            yield
+        finally:
+            self._statement_path, self.target_name = before
+
+    @property
+    def change_guard(self) -> Term:
+        """The condition of a change that no merge of branches will add, as in `ready and queue.pop(0)`."""
+        return smt.TRUE if self.path is self._statement_path else self.path
+
+    @property
+    def memory(self) -> Variables:
+        """The variables that hold the slots; none outside a call."""
+        return self.scope.memory if hasattr(self, "scope") else {}
+
+    def read(self, name: str) -> Value:
+        """Return the current value of a variable or a slot of this scope. Raises Unsupported if it has none."""
+        found = self.scope.variables.get(name, Unsupported(f"{name} may have no value here", "give it one before"))
+        if isinstance(found, Unsupported):
+            raise found
+        return self.resolve(found)
+
+    def bind(self, name: str, value: Value) -> None:
+        """Give a variable a value. Iterators that may still read its old value can no longer be used."""
+        if name in self.scope.variables:
+            for iterator in self.iterators[self.scope.iterators_before :]:
+                iterator.spent = True
+        self.scope.variables[name] = value
+
+    def track(self, value: Value, sharing: Sharing | None = None, name: str = "") -> Value:
+        """Return the value with an identity for each new object in it."""
+        _, line = self.location
+        name = name or self.target_name or f"the object from line {line}"
+        return self.heap.track(value, self.memory, name, self.loop_variables, sharing)
+
+    def resolve(self, value: Value) -> Value:
+        """Return the value with the current contents of its objects."""
+        if isinstance(value, Slice):
+            return replace(value, vector=self.resolve(value.vector), then=tuple(map(self.resolve, value.then)))
+        if isinstance(value, StarArgument):
+            return StarArgument(self.resolve(value.items))
+        return self.heap.resolve(value, self.memory)

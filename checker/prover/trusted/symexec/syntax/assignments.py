@@ -1,0 +1,143 @@
+"""Executes assignments, augmented assignments and `del`.
+
+    k, t = stamp       binds two variables to the items of a tuple
+    clock[k] = t       changes the object `clock` in place
+    count += 1         binds `count` to the term count + 1; for a list or a set, `+=` and `|=` change the object
+
+`evaluator.track` gives a new mutable object its identity. `evaluator.resolve` reads the current contents of an object
+again, which is needed whenever other code has run since the object was evaluated (see `values.heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..dispatch import change_by_operator
+from ..errors import Unsupported
+from ..introspection.classes import IN_PLACE_OPERATORS, user_method
+from ..introspection.names import assigned_names
+from ..operations.array_values import WHOLE
+from ..operations.arrays import augment_items
+from ..operations.iteration import iterate, unpack
+from ..operations.mutation import delete_item, insert_default
+from ..operations.objects import set_attribute, set_contents
+from ..operations.special_methods import set_subscript, subscript
+from ..values import Value
+from .attributes import look_up_name
+from .expressions import evaluate_target
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def assign(evaluator: Evaluator, target: ast.expr, value: Value) -> None:
+    """Execute `target = value`."""
+    match target:
+        case ast.Name(name):
+            evaluator.bind(name, evaluator.track(value))
+        case ast.Tuple([first, ast.Starred(rest)]):
+            items = iterate(evaluator, evaluator.resolve(value), list)
+            with evaluator.catching(None):  # Python raises ValueError here, and not the IndexError of `item`
+                head = evaluator.item(items, smt.ZERO)
+            evaluator.assign(first, head)
+            evaluator.assign(rest, evaluator.get_slice(items, smt.ONE, None))
+        case ast.Tuple(parts) | ast.List(parts):
+            star = next((i for i, part in enumerate(parts) if isinstance(part, ast.Starred)), None)
+            for part, item in zip(parts, unpack(evaluator, evaluator.resolve(value), len(parts), star), strict=True):
+                evaluator.assign(part.value if isinstance(part, ast.Starred) else part, item)
+        case ast.Subscript(owner, ast.Slice(None, None, None)):
+            container = evaluator.unwrap(evaluate_target(evaluator, owner))
+            if sym.is_array(container):
+                evaluator.set_item(container, WHOLE, evaluator.resolve(value))
+            elif sym.is_a(container, list):
+                set_contents(evaluator, container, iterate(evaluator, evaluator.resolve(value), list))
+            else:
+                raise Unsupported(f"a slice of {sym.describe(container)} is assigned", "use a list")
+        case ast.Subscript(owner, index) if not assigned_names([owner, index]):
+            container, key = evaluator.unwrap(evaluate_target(evaluator, owner)), evaluator.evaluate(index)
+            set_subscript(evaluator, evaluator.resolve(container), key, evaluator.resolve(evaluator.track(value)))
+        case ast.Attribute(owner, name):
+            set_attribute(evaluator, evaluator.unwrap(evaluate_target(evaluator, owner)), name, evaluator.track(value))
+        case _:
+            what = f"`{ast.unparse(target)}` is assigned"
+            raise Unsupported(what, "assign to names, to attributes, or to items of lists and dicts")
+
+
+def evaluate_assigned(evaluator: Evaluator, target: ast.expr, source: ast.expr) -> Value:
+    """Evaluate the right side of an assignment. In `row = M[k]`, a defaultdict gets the key: `row` may change."""
+    evaluator.target_name = ast.unparse(target) if isinstance(target, ast.Name | ast.Attribute) else ""
+    if not isinstance(source, ast.Subscript) or evaluator.heap.barrier:
+        return evaluator.evaluate(source)
+    if isinstance(value := evaluate_target(evaluator, source), sym.Unreadable):
+        raise value.error
+    return value
+
+
+def execute_augmented(evaluator: Evaluator, target: ast.expr, op: type[ast.operator], source: ast.expr) -> None:
+    """Execute `target op= source`. A list, a set or a dict is changed in place."""
+    owner = key = None
+    if isinstance(target, ast.Subscript):
+        owner, key = evaluator.unwrap(evaluate_target(evaluator, target.value)), evaluator.evaluate(target.slice)
+        if sym.is_array(owner):
+            with evaluator.read_only("on the right of an assignment to an array"):  # Python has read the items by then
+                operand = evaluator.evaluate(source)
+            augment_items(evaluator, evaluator.resolve(owner), evaluator.resolve(key), op, operand)
+            return
+        insert_default(evaluator, evaluator.resolve(owner), key)
+        owner = evaluator.resolve(owner)
+        # In `counts[k] += 1`, a missing key of a Counter or a defaultdict has the default number.
+        is_counted = sym.is_a(owner, dict) and owner.default and isinstance(owner.default.value, Term)
+        old = (
+            evaluator.call_method(owner, "get", [key, owner.default.value], {})
+            if is_counted
+            else subscript(evaluator, owner, key)
+        )
+    elif isinstance(target, ast.Attribute):
+        old = evaluator.attribute(owner := evaluator.unwrap(evaluate_target(evaluator, target.value)), target.attr)
+    else:
+        old = evaluate_target(evaluator, target)
+    operand = evaluator.evaluate(source)
+    old = evaluator.resolve(evaluator.unwrap(old))
+    if isinstance(old, sym.Transient) or sym.is_a(old, sym.Mixed):
+        raise Unsupported(f"{sym.describe(old)} is changed in place", "write the whole value in one expression")
+    if in_place := sym.is_a(old, *sym.MUTABLE_COLLECTIONS) or isinstance(old, sym.Unreadable):
+        change_by_operator(evaluator, old, op, operand)
+        new = evaluator.resolve(old)
+    elif isinstance(old, sym.SymTuple) and (method := user_method(old.kind, IN_PLACE_OPERATORS.get(op, ""))):
+        new = evaluator.resolve(evaluator.track(evaluator.call(method, [old, operand], {})))
+    else:
+        new = evaluator.track(evaluator.binary(op, old, operand))
+    # Python now assigns the result to the target, even after a change in place.
+    if isinstance(target, ast.Name):
+        if not in_place:
+            evaluator.bind(target.id, new)
+        return
+    owner = evaluator.resolve(owner)
+    if in_place and sym.is_mutable(owner) and not user_method(owner.kind, "__getitem__"):
+        with suppress(Unsupported):  # storing the same object again changes nothing
+            now = (
+                evaluator.attribute(owner, target.attr)
+                if isinstance(target, ast.Attribute)
+                else evaluator.item(owner, key)
+            )
+            if sym.origins_of(now) == sym.origins_of(old):
+                return
+    if isinstance(target, ast.Attribute):
+        set_attribute(evaluator, owner, target.attr, new)
+    else:
+        set_subscript(evaluator, owner, key, new)
+
+
+def execute_delete(evaluator: Evaluator, target: ast.Name | ast.Subscript) -> None:
+    """Execute `del target`."""
+    if isinstance(target, ast.Name):
+        look_up_name(evaluator, target.id)
+        evaluator.bind(target.id, Unsupported(f"{target.id} is read after `del`", "give it a new value"))
+    else:
+        container, index = evaluator.unwrap(evaluate_target(evaluator, target.value)), evaluator.evaluate(target.slice)
+        delete_item(evaluator, evaluator.resolve(container), index)

@@ -1,0 +1,158 @@
+"""Looks up names and attributes, by Python's rules.
+
+    clock              a local variable; else one of an enclosing function, a global or a built-in
+    state.clock        a field of a record (an object with fixed fields, represented as a `SymTuple`)
+    self.is_ready      a `BoundMethod` of the model; a property is executed at once
+
+Globals and the fields of the model are concrete Python values, which `to_symbolic` converts. An attribute whose look-up
+could run unknown code, such as a descriptor, raises Unsupported.
+"""
+
+from __future__ import annotations
+
+import builtins
+import inspect
+from abc import ABCMeta
+from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType
+from typing import TYPE_CHECKING, Any, Protocol
+
+from precede.models import Model
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import (
+    CACHED_FUNCTION,
+    field_names,
+    is_descriptor,
+    is_dict_record,
+    is_plain_enum,
+    user_method,
+)
+from ..introspection.declared_fields import declares_fields
+from ..library.printing import LOGGING_METHODS
+from ..operations.arrays import array_attribute
+from ..operations.dicts import is_counter
+from ..operations.implicit_calls import call_implicitly
+from ..operations.sorting import MISSING
+from ..rewrite_advice import unsupported_attribute
+from ..values import EnumWord, SymCollection, SymString, SymTuple, Value
+from ..values.constants import to_symbolic
+from ..values.scopes import BoundMethod, Scope
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def look_up_name(evaluator: Evaluator, name: str) -> Value:
+    """Return the value of a name, by Python's scoping rules."""
+    _require_unmangled(name)
+    scope: Scope | None = evaluator.scope
+    while scope is not None:
+        if name in scope.local_names:
+            found = scope.variables.get(name, Unsupported(f"{name} may have no value here", "give it one before"))
+            if isinstance(found, Unsupported):
+                raise found
+            return evaluator.resolve(found)
+        scope = scope.outer
+    function = evaluator.scope.function
+    if name in function.__code__.co_freevars and function.__closure__:
+        try:
+            return to_symbolic(function.__closure__[function.__code__.co_freevars.index(name)].cell_contents)
+        except ValueError:
+            raise Unsupported(f"{name} has no value", "give it one before") from None
+    for names in (function.__globals__, vars(builtins)):
+        if name in names:
+            return to_symbolic(names[name])
+    raise Unsupported(f"{name} is not defined", "define or import it")
+
+
+def get_member(evaluator: Evaluator, owner: Value, name: str) -> Value:
+    """Evaluate `owner.name`."""
+    _require_unmangled(name)
+    if (found := _library_attribute(evaluator, owner, name)) is not MISSING:
+        return found
+    if isinstance(owner, SymTuple) and is_dict_record(owner.kind):
+        if name in vars(dict):
+            return BoundMethod(name, owner)
+    elif name in ("total", "subtract") and is_counter(owner):
+        return BoundMethod(name, owner)
+    elif isinstance(owner, SymTuple) and name in field_names(owner.kind):
+        return owner.items[field_names(owner.kind).index(name)]
+    elif isinstance(owner, SymTuple | SymCollection) and _has_member(owner.kind, name):
+        is_replace = name == "_replace" and issubclass(owner.kind, tuple)
+        if is_replace or owner.kind in (range, dict, *sym.SEQUENCES, *sym.SETS):
+            return BoundMethod(name, owner)
+        return _bind_member(evaluator, inspect.getattr_static(owner.kind, name), owner, owner.kind)
+    is_model = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
+    if is_model or type(owner) in (type, ABCMeta, type(Protocol), ModuleType):
+        # The classes Unsupported and SymTuple only serve as marks for a missing attribute. An attribute of the
+        # instance or module itself is a plain value; one of the class is bound as Python does.
+        member = inspect.getattr_static(owner, name, Unsupported)
+        if not isinstance(owner, type) and vars(owner).get(name, SymTuple) is member:
+            return to_symbolic(member)
+        if member is not Unsupported:
+            return _bind_member(evaluator, member, owner if is_model else None, type(owner) if is_model else owner)
+    raise unsupported_attribute(owner, name)
+
+
+def _library_attribute(evaluator: Evaluator, owner: Value, name: str) -> Value:
+    """Evaluate `owner.name` for an Enum, a string, a logger, an array or an untracked value; else MISSING."""
+    if is_plain_enum(owner) and name in owner.__members__:
+        return to_symbolic(owner[name])
+    if isinstance(owner, EnumWord) and name in ("name", "value"):
+        return to_symbolic(getattr(owner.member, name))
+    if isinstance(owner, SymString) and name == "name" and all(isinstance(x, EnumWord) for x in owner.words):
+        return sym.FormattedString()
+    if sym.is_array(owner) and name in ("T", "shape"):
+        return array_attribute(evaluator, owner, name)
+    is_method = (type(owner) is str and name in ("format", "join")) or (owner is sym.LOGGER and name in LOGGING_METHODS)
+    if sym.is_array(owner) or isinstance(owner, sym.Untracked):
+        is_method = callable(getattr(owner.kind, name, None))
+    return BoundMethod(name, owner) if is_method else MISSING
+
+
+def _bind_member(evaluator: Evaluator, member: Any, instance: Value, kind: type) -> Value:
+    """Read a class member through `instance` (None: through the class), as Python binds methods and properties."""
+    if type(member) is staticmethod:
+        return to_symbolic(member.__func__)
+    if type(member) is classmethod and isinstance(member.__func__, FunctionType):
+        return BoundMethod(member.__func__, kind)
+    if type(member) in (FunctionType, CACHED_FUNCTION):
+        return member if instance is None else BoundMethod(member, instance)
+    if type(member) is property and instance is not None:
+        return call_implicitly(evaluator, member.fget, [instance], "a property")
+    if type(member) in (MethodDescriptorType, ClassMethodDescriptorType) and member.__objclass__ is kind:
+        return member
+    if type(member) is WrapperDescriptorType:
+        what = f"{member.__objclass__.__name__}.{member.__name__} is used"
+        raise Unsupported(what, "use ordinary assignments and operators, in a class that is not frozen")
+    if is_descriptor(member):
+        raise Unsupported(f"a member of {kind.__name__} is a {type(member).__name__}", "use a method or a property")
+    return to_symbolic(member)
+
+
+def super_attribute(evaluator: Evaluator, name: str) -> Value:
+    """Evaluate `super().name`."""
+    code = evaluator.scope.function.__code__
+    instance = look_up_name(evaluator, code.co_varnames[0]) if code.co_argcount else None
+    kind = instance.kind if isinstance(instance, SymTuple) else type(instance)
+    is_method = isinstance(instance, Model | SymTuple) and evaluator.scope.outer is None
+    if is_method and issubclass(kind, look_up_name(evaluator, "__class__")):
+        for base in (later := kind.__mro__[kind.__mro__.index(look_up_name(evaluator, "__class__")) + 1 :]):
+            if name == "__init__" and not any(user_method(x, name) or declares_fields(x) for x in later):
+                return _do_nothing
+            if name in vars(base):
+                return _bind_member(evaluator, vars(base)[name], instance, kind)
+    raise Unsupported(f"super().{name} is not found", "use super() directly in a method")
+
+
+def _do_nothing() -> None:
+    """Stand for `super().__init__()` where that is the constructor of `object`."""
+
+
+def _has_member(kind: type, name: str) -> bool:
+    return not issubclass(kind, sym.KeyedRecord) and any(name in vars(base) for base in kind.__mro__)
+
+
+def _require_unmangled(name: str) -> None:
+    if name.startswith("__") and not name.endswith("__"):
+        raise Unsupported(f"the name {name} begins with two underscores", "use one")

@@ -1,0 +1,153 @@
+"""Executes calls. A Python function of the model is inlined: its body runs in a new scope, on the symbolic arguments.
+
+    def later(a, b):
+        if a > b:
+            return a
+        return b          # the call gives one value, the merge of all its returns: ite(a > b, a, b)
+
+A function of a library goes to its handler in the package `library`. The contents of mutable objects are in *slots*,
+hidden variables (see `values.heap`). A call takes all slots along, and hands them back when it returns.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Sequence
+from contextlib import nullcontext
+from inspect import Parameter, Signature
+from types import FunctionType
+from typing import TYPE_CHECKING, Any
+
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.definitions import find_definition
+from ..introspection.names import Definition, find_local_names, mentioned_names, walk_scope
+from ..library.intrinsics import INTRINSICS
+from ..library.library_calls import call_library
+from ..operations.iteration import EMPTY_TUPLE, make_iterator
+from ..operations.objects import adopt_slots
+from ..rewrite_advice import RECURSION_ADVICE, unsupported_declaration
+from ..values import Value, components
+from ..values.constants import to_symbolic
+from ..values.heap import Sharing, as_constant, find_sites
+from ..values.scopes import YIELDED, BoundMethod, Closure, Scope, StarArgument
+from .control_flow import merge_branches
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
+"""Calls are inlined, so a recursion whose end depends on unknown values would be executed for ever."""
+
+
+def call_function(evaluator: Evaluator, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+    """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
+    if isinstance(function, sym.Intrinsic):
+        return INTRINSICS[function.__name__](evaluator, *args)
+    if isinstance(function, BoundMethod):
+        if isinstance(function.function, str):
+            return evaluator.call_method(evaluator.resolve(function.receiver), function.function, args, keywords)
+        return evaluator.call(function.function, [function.receiver, *args], keywords)
+    if isinstance(function, Closure):
+        parameters = _bind_parameters(function.node, function.defaults, args, keywords)
+        return _execute_function(evaluator, function.node, function.scope.function, parameters, function.scope)
+    if not isinstance(function, FunctionType) or is_library(function):
+        return call_library(evaluator, function, args, keywords)
+    node, names = find_definition(function), function.__code__.co_varnames[: function.__code__.co_argcount]
+    # The defaults belong to the last parameters.
+    defaults = dict(zip(names[::-1], (function.__defaults__ or ())[::-1], strict=False))
+    defaults = {name: to_symbolic(x) for name, x in (defaults | (function.__kwdefaults__ or {})).items()}
+    return _execute_function(evaluator, node, function, _bind_parameters(node, defaults, args, keywords), None)
+
+
+def _execute_function(
+    evaluator: Evaluator, node: Definition, function: FunctionType, parameters: dict[str, Value], outer: Scope | None
+) -> Value:
+    """Execute a function body in a new scope, and merge the values of all its `return` statements into one."""
+    body = node.body if isinstance(node.body, list) else [ast.copy_location(ast.Return(node.body), node)]
+    all_nodes = [n for statement in body for n in ast.walk(statement)]
+    _require_callable(evaluator, node, all_nodes, function.__code__.co_filename)
+    caller = evaluator.scope if evaluator.call_stack or evaluator.is_nested else None
+    if caller:
+        variables = {name: evaluator.track(value) for name, value in parameters.items()}
+        variables |= evaluator.heap.slots_in(caller.memory)
+    else:  # the outermost call may change only the arguments from `track_input`
+        variables = {
+            name: x if find_sites(x) else as_constant(x) for name, x in parameters.items()
+        } | evaluator.input_slots
+    scope = Scope(function, variables, frozenset([*parameters, *find_local_names(body), YIELDED]), outer)
+    scope.captured = frozenset(mentioned_names(*(n for n in all_nodes if isinstance(n, Definition))))
+    scope.iterators_before = len(evaluator.iterators)
+    if is_generator := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in walk_scope(body)):
+        scope.variables[YIELDED] = EMPTY_TUPLE
+    # Python runs a generator at a later time, unless its items are collected at once.
+    is_lazy, evaluator.consumed_function = is_generator and evaluator.consumed_function is not function, None
+    evaluator.call_stack.append(node)
+    yielded, first_write, first_site = set(evaluator.heap.yielded), len(evaluator.heap.writes), evaluator.heap.count
+    try:
+        with (
+            evaluator.translation.activated(),
+            evaluator.in_scope(scope),
+            evaluator.at_node(node),
+            evaluator.read_only("in a generator") if is_lazy else nullcontext(),
+            evaluator.catching(None) if is_generator else nullcontext(),  # it turns StopIteration into RuntimeError
+        ):
+            _, exits = evaluator.execute_block([*body, ast.copy_location(ast.Return(None), node)])
+            if not exits:
+                raise Unsupported("the function always raises an error", "let it return a value")
+            result = sym.merge_cases([(one.test, one.value) for one in exits])
+            is_ambiguous = len(exits) > 1 and isinstance(result, sym.Transient)
+            if any(isinstance(x, Closure) for x in components(result)) or is_ambiguous:
+                raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
+            merge_branches(evaluator, [(one.test, evaluator.heap.slots_in(one.variables)) for one in exits if caller])
+            slots, scope.variables = scope.variables, {}  # a local function must not read them later
+        if caller:
+            adopt_slots(evaluator, slots, {one.slot for one in evaluator.heap.written_since(first_write, first_site)})
+        return make_iterator(evaluator, result) if is_generator else result
+    finally:
+        evaluator.call_stack.pop()
+        evaluator.heap.yielded = yielded
+
+
+def _require_callable(evaluator: Evaluator, definition: Definition, nodes: Sequence[ast.AST], file: str) -> None:
+    """Raise Unsupported if the function, whose body has these nodes, assigns outer variables or nests too deep."""
+    for node in nodes:
+        if isinstance(node, ast.Global | ast.Nonlocal):
+            raise unsupported_declaration(node).at((file, node.lineno))
+    if evaluator.call_stack.count(definition) >= MAX_RECURSIVE_CALLS:  # the formulas may double in size with each call
+        what = f"a function calls itself {MAX_RECURSIVE_CALLS} times or more"
+        raise Unsupported(what, RECURSION_ADVICE)
+    if len(evaluator.call_stack) >= MAX_CALL_DEPTH:
+        raise Unsupported(f"calls are nested more than {MAX_CALL_DEPTH} deep", "merge some of the helpers")
+
+
+def _bind_parameters(
+    node: Definition, defaults: dict[str, Value], args: list[Value], keywords: Any
+) -> dict[str, Value]:
+    spec = node.args
+    if spec.kwarg or any(isinstance(arg, StarArgument) for arg in args):
+        raise Unsupported("a function gets an unknown number of arguments", "name each argument")
+    kinds = (
+        (spec.posonlyargs, Parameter.POSITIONAL_ONLY), (spec.args, Parameter.POSITIONAL_OR_KEYWORD),
+        ([spec.vararg] if spec.vararg else [], Parameter.VAR_POSITIONAL), (spec.kwonlyargs, Parameter.KEYWORD_ONLY),
+    )  # fmt: skip
+    params = [Parameter(p.arg, kind, default=defaults.get(p.arg, Parameter.empty)) for ps, kind in kinds for p in ps]
+    try:
+        bound = Signature(params).bind(*args, **keywords)
+    except TypeError as error:
+        raise Unsupported(f"the call does not fit the function ({error})", "correct the call") from None
+    bound.apply_defaults()
+    return {name: sym.tuple_of(*x) if type(x) is tuple else x for name, x in bound.arguments.items()}
+
+
+def is_library(function: FunctionType) -> bool:
+    """Return whether the function belongs to a library whose source is never executed symbolically."""
+    package = str(function.__globals__.get("__name__")).partition(".")[0]
+    return package in sys.stdlib_module_names or package in ("attr", "numpy")
+
+
+def track_input(evaluator: Evaluator, name: str, value: Value, sharing: Sharing) -> Value:
+    """Return a state or packet as an argument that the next call may change. Other arguments are read-only."""
+    return evaluator.heap.track(value, evaluator.input_slots, name, (), sharing)

@@ -1,0 +1,102 @@
+"""Evaluates comprehensions and generator expressions.
+
+A symbolic collection is itself a union of comprehensions `item for bound if test`, its *branches*. So the element and
+the conditions are evaluated once for each branch of the iterable, on an item that stands for all of its items:
+
+    S                               p for p if member(p)
+    [V[p] for p in S if p != me]    V(p) for p if member(p) and p != me
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.names import assigned_names, mentioned_names
+from ..operations.dicts import to_dict
+from ..operations.iteration import EMPTY_TUPLE, iterate, make_iterator, map_items, to_set
+from ..values import Value
+from ..values.item_order import flatten
+from ..values.scopes import Scope
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def evaluate_comprehension(
+    evaluator: Evaluator, node: ast.GeneratorExp | ast.ListComp | ast.SetComp | ast.DictComp
+) -> Value:
+    """Evaluate a generator expression, or the comprehension of a list, a set or a dict."""
+
+    def element() -> Value:
+        if isinstance(node, ast.DictComp):
+            return sym.tuple_of(evaluator.evaluate(node.key), evaluator.evaluate(node.value))
+        return evaluator.evaluate(node.elt)
+
+    items = _comprehension(evaluator, node.generators, element)
+    if isinstance(node, ast.GeneratorExp):
+        return make_iterator(evaluator, items)
+    if isinstance(node, ast.ListComp):
+        return iterate(evaluator, items, list)
+    return to_set(evaluator, items, set) if isinstance(node, ast.SetComp) else to_dict(evaluator, items)
+
+
+def _comprehension(evaluator: Evaluator, loops: Sequence[ast.comprehension], element: Callable[[], Value]) -> Value:
+    """Evaluate a comprehension in its own scope, as nested maps over its loops that are then flattened."""
+
+    def passing(level: int, tests: Sequence[ast.expr]) -> Value:
+        """Return the items for one value of the variable of loop `level`: none unless it passes the `tests`."""
+        if tests:
+            holds = evaluator.evaluate_test(tests[0])
+            return evaluate_conditional(evaluator, holds, lambda: passing(level, tests[1:]), lambda: EMPTY_TUPLE)
+        if level + 1 < len(loops):
+            return loop(level + 1, evaluator.evaluate(loops[level + 1].iter))
+        # `substitute` refuses lambdas and iterators, which read variables later.
+        return sym.tuple_of(sym.substitute(element(), {}))
+
+    def loop(level: int, iterable: Value) -> Value:
+        """Return the items that loop number `level` gives, with the loops inside it."""
+
+        def bind_and_filter(item: Value) -> Value:
+            evaluator.assign(loops[level].target, item)
+            return passing(level, loops[level].ifs)
+
+        before, items = dict(evaluator.scope.variables), iterate(evaluator, iterable)
+        with evaluator.iterating(iterable):
+            found = flatten(map_items(evaluator, items, bind_and_filter))
+        evaluator.scope.variables = before
+        return found
+
+    if any(one.is_async for one in loops):
+        raise Unsupported("a comprehension is asynchronous", "remove `async`")
+    outermost, names = evaluator.evaluate(loops[0].iter), frozenset(assigned_names(one.target for one in loops))
+    read = set(mentioned_names(*(node for one in loops for node in (one.iter, *one.ifs))))
+    for level, one in enumerate(loops):
+        if read & set(assigned_names([one.target])) & set(assigned_names(other.target for other in loops[:level])):
+            raise Unsupported("two loops of a comprehension have a variable of the same name", "rename one")
+    scope = Scope(
+        evaluator.scope.function,
+        {},
+        names,
+        evaluator.scope,
+        frozenset(),
+        len(evaluator.iterators),
+        is_comprehension=True,
+    )
+    with evaluator.in_scope(scope):
+        return loop(0, outermost)
+
+
+def evaluate_conditional(evaluator: Evaluator, test: Term, yes: Callable[[], Value], no: Callable[[], Value]) -> Value:
+    """Evaluate `yes() if test else no()`: each side under its condition, and then merge them."""
+    if test.op == "const":
+        return yes() if test.data else no()
+    with evaluator.assuming(test):
+        first = yes()
+    with evaluator.assuming(smt.not_(test)):
+        return sym.merge(test, first, no())

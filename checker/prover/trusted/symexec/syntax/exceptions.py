@@ -1,0 +1,162 @@
+"""Symbolic execution of `try` and `contextlib.suppress`, by rewriting them into `if` statements.
+
+    try:                          if k not in stamps:
+        t = stamps[k]                 t = 0
+    except KeyError:              else:
+        t = 0                         t = stamps[k]
+
+A *trial* executes the first statement of the body, and collects the conditions under which one of its look-ups raises.
+Its effects are then undone. That is exact only if the statement has changed nothing before the look-up, and if Python
+makes the look-up exactly once. Any other look-up remains a proof obligation, as outside a `try`: the proof then shows
+that it never raises. A `raise` statement counts as a look-up that always fails.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from ..errors import Unsupported
+from ..introspection.names import Node
+from ..rewrite_advice import unsupported_statement
+from ..rewriting.desugaring import insert_before_jumps
+from ..values import Intrinsic, SymTuple, Value
+from ..values.scopes import CAUGHT_ERROR
+from .control_flow import Flow, evaluate_condition
+from .statements import execute_basic
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+_PLAIN_BASES = {*KeyError.__mro__, IndexError, ValueError, RuntimeError}
+_EMPTY_CLASS = {
+    "__module__", "__doc__", "__weakref__", "__annotations__", "__slotnames__", "__firstlineno__",
+    "__static_attributes__",
+}  # fmt: skip
+"""The attributes of an exception class whose body is only a docstring. Python adds some of them on first use."""
+
+
+class Raised(NamedTuple):
+    """A look-up that raises if `test` holds, and the statements that handle its error."""
+
+    test: Term
+    handler: list[ast.stmt]
+    first_obligation: int
+
+
+def execute_try(evaluator: Evaluator, node: ast.Try) -> Flow:
+    """Execute the first statement of the body or a handler, and then the rest of the body in the same way."""
+
+    def guarded(body: Sequence[ast.stmt]) -> list[ast.stmt]:
+        return [_locate(ast.Try(list(body), node.handlers, node.orelse, []), node)] if body else node.orelse
+
+    first, *rest = node.body
+    otherwise = [first, *guarded(rest)]
+    if isinstance(first, ast.If):
+        branches = (guarded([*body, *rest]) for body in (first.body, first.orelse))
+        otherwise = [_locate(ast.If(first.test, *branches), first)]
+    is_compound = isinstance(first, ast.For | ast.While | ast.Try | ast.With)
+    for one in reversed([] if is_compound else evaluator.find_raised(first, node.handlers)):
+        otherwise = [_locate(ast.If(ast.Constant(one.test), one.handler, otherwise), first)]  # type: ignore[arg-type]
+    with evaluator.catching(None):  # an outer `try` must not get an error that this one would handle
+        return evaluator.execute_block(otherwise)
+
+
+def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.ExceptHandler]) -> list[Raised]:
+    """Return the errors of a statement, or of the test of an `if`, that the handlers catch, in their order."""
+    caught = [(_error_classes(evaluator, one), one) for one in handlers]
+    scope, before, found = evaluator.scope, dict(evaluator.scope.variables), list[Raised]()
+    first_write, entry_path = len(evaluator.heap.writes), evaluator.path
+
+    def catch(error: type[Exception], test: Term) -> None:
+        handler = next((one for classes, one in caught if issubclass(error, classes)), None)
+        is_unchanged = all(scope.variables.get(name) is before.get(name) for name in scope.local_names)
+        if handler is None or not is_unchanged or len(evaluator.heap.writes) > first_write:
+            return
+        if not is_valid(smt.not_(test)):
+            test = smt.TRUE if is_valid(smt.implies(entry_path, test)) else test
+            found.append(Raised(test, _handler_body(handler), len(evaluator.obligations)))
+
+    # An unsupported construct is reported by the second execution, unless an error always comes before it.
+    with suppress(Unsupported), evaluator.catching(catch), evaluator.at_node(statement), evaluator.in_statement():
+        if isinstance(statement, ast.If):
+            evaluate_condition(evaluator, statement.test)
+        elif isinstance(statement, ast.Raise):
+            evaluator.execute(statement)
+        else:
+            execute_basic(evaluator, statement)
+    scope.variables = before
+    del evaluator.heap.writes[first_write:]
+    # The second execution records the later obligations again, for the case that no error has come before.
+    del evaluator.obligations[found[-1].first_obligation if found else len(evaluator.obligations) :]
+    for one in found:
+        later = evaluator.obligations[one.first_obligation :]
+        evaluator.obligations[one.first_obligation :] = [
+            o._replace(formula=smt.or_(one.test, o.formula)) for o in later
+        ]
+    return found
+
+
+def _offer_error(evaluator: Evaluator, name: ast.expr, args: list[ast.expr]) -> None:
+    """Offer the error of `raise name(*args)` to the trial. A handler can do no more with it than print it."""
+    if _is_plain_error(kind := evaluator.evaluate(name)):
+        evaluator.evaluate(_locate(ast.Call(ast.Constant(Intrinsic("keep_in_error")), args, []), name))  # type: ignore[arg-type]
+        evaluator.raise_unless(smt.FALSE, kind)
+
+
+def _error_classes(evaluator: Evaluator, handler: ast.ExceptHandler) -> tuple[type, ...]:
+    with evaluator.read_only("where the errors to be caught are named"):
+        named: Value = evaluator.evaluate(handler.type) if handler.type else BaseException
+    classes = named.items if isinstance(named, SymTuple) and named.kind is tuple else (named,)
+    if not all(type(one) is type and issubclass(one, BaseException) for one in classes):
+        raise Unsupported("`except` names something other than exception classes", "write `except KeyError:`")
+    return classes
+
+
+def _is_plain_error(kind: Value) -> bool:
+    """Return whether this is an exception class that takes any arguments, and has no code of the model."""
+    return (
+        type(kind) is type
+        and issubclass(kind, Exception)
+        and all(base in _PLAIN_BASES or vars(base).keys() <= _EMPTY_CLASS for base in kind.__mro__)
+    )
+
+
+def _handler_body(handler: ast.ExceptHandler) -> list[ast.stmt]:
+    """Return the statements of a handler. The name in `except E as name` can only be printed or logged."""
+    if not handler.name:
+        return handler.body
+    assign = ast.Assign([ast.Name(handler.name, ast.Store())], ast.Constant(CAUGHT_ERROR))  # type: ignore[arg-type]
+    delete = ast.Delete([ast.Name(handler.name, ast.Del())])
+    return [_locate(assign, handler), *insert_before_jumps(handler.body, _locate(delete, handler)), delete]
+
+
+def _locate(new: Node, old: ast.AST) -> Node:
+    """Give a new node, and its new parts, the source line of an old one."""
+    return ast.fix_missing_locations(ast.copy_location(new, old))
+
+
+def execute_with(evaluator: Evaluator, node: ast.With) -> Flow:
+    """Execute `with suppress(...)` as a `try`. Raises Unsupported for any other `with`."""
+    match node.items:
+        case [ast.withitem(ast.Call(function, errors, []), None)] if evaluator.evaluate(function) is suppress:
+            handler = ast.ExceptHandler(ast.Tuple(errors, ast.Load()), None, [])
+            _error_classes(evaluator, _locate(handler, node))  # Python evaluates them even if nothing is raised
+            return execute_try(evaluator, _locate(ast.Try(node.body, [handler], [], []), node))
+    raise unsupported_statement(node)
+
+
+def execute_raise(evaluator: Evaluator, node: ast.Raise) -> Flow:
+    """Execute a `raise`. Unless an enclosing `try` takes the error, the proof must show that it is never reached."""
+    match node:
+        case ast.Raise(ast.Name() | ast.Attribute() as name, None) if evaluator.catch:
+            _offer_error(evaluator, name, [])
+        case ast.Raise(ast.Call(ast.Name() | ast.Attribute() as name, args, []), None) if evaluator.catch:
+            _offer_error(evaluator, name, args)
+    return execute_basic(evaluator, node)

@@ -1,0 +1,322 @@
+"""Evaluates Python expressions: `evaluate` takes a node of the syntax tree, and returns a symbolic value.
+
+A number or a Boolean is an SMT `Term`, a `SymTuple` has a known length, and a `SymCollection` an unknown one. Where
+Python chooses between two operands, both are evaluated, each under its condition, and the results are merged:
+
+    d[k] if k in d else 0      the term ite(k in d, d(k), 0)
+
+`evaluator.assuming` adds the test to the path condition meanwhile. So the proof obligation of `d[k]`, "the dict has the
+key", arises only under `k in d`. `evaluator.track` gives new mutable objects an identity, and `evaluator.resolve` reads
+the current contents of older ones (see `values.heap`). A *record* is an object with fixed fields.
+"""
+
+from __future__ import annotations
+import __future__
+
+import ast
+from collections import deque
+from collections.abc import Sequence
+from functools import partial, reduce
+from typing import TYPE_CHECKING, Any
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names, is_dict_record
+from ..introspection.names import Definition, assigned_names, mentioned_names
+from ..introspection.none_tests import is_never_none, is_only_tested_for_none
+from ..introspection.type_expressions import require_plain_type
+from ..operations.array_values import Span, to_index
+from ..operations.arrays import compare_arrays, invert_mask
+from ..operations.collection_methods import APPENDING_METHODS, MUTATING_METHODS
+from ..operations.dicts import merge_dicts, to_dict
+from ..operations.formatting import format_field
+from ..operations.iteration import ONLY_ONE, iterate, to_set
+from ..operations.mutation import insert_default
+from ..operations.records import make_keyed_record
+from ..operations.sequences import concatenate
+from ..operations.special_methods import compare_operands, subscript, truth_of
+from ..rewrite_advice import unsupported_expression
+from ..values import SymCollection, SymTuple, Value
+from ..values.constants import to_symbolic
+from ..values.heap import find_sites
+from ..values.preconditions import require_eager
+from ..values.scopes import BoundMethod, Closure, OneShotIterator, Slice, StarArgument
+from .attributes import look_up_name, super_attribute
+from .comprehensions import evaluate_comprehension, evaluate_conditional
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+_IDENTITY_AND_MEMBERSHIP = ast.Is | ast.IsNot | ast.In | ast.NotIn
+
+
+def evaluate(evaluator: Evaluator, node: ast.expr) -> Value:
+    """Evaluate an expression. Raises Unsupported."""
+    with evaluator.at_node(node):
+        found = _evaluate_reference(evaluator, node)
+        if isinstance(found, sym.Unreadable):
+            raise found.error
+        return found
+
+
+def evaluate_test(evaluator: Evaluator, node: ast.expr) -> Term:
+    """Return the formula "this expression is true"."""
+    with evaluator.at_node(node):
+        if not isinstance(node, ast.BoolOp):
+            _note_read(evaluator, found := evaluator.resolve(evaluator.evaluate_node(node)))
+            return truth_of(evaluator, found)
+        is_and = isinstance(node.op, ast.And)
+        # Python evaluates an operand only if the earlier ones have not decided the result.
+        so_far = smt.constant(is_and)
+        for part in node.values:
+            if so_far is not smt.constant(not is_and):
+                with evaluator.assuming(so_far if is_and else smt.not_(so_far)):
+                    so_far = (smt.and_ if is_and else smt.or_)(so_far, evaluator.evaluate_test(part))
+        return so_far
+
+
+def evaluate_target(evaluator: Evaluator, node: ast.expr) -> Value:
+    """Evaluate an object that may be changed next. A defaultdict gets the key, and the result may be Unreadable."""
+    with evaluator.at_node(node):
+        if not isinstance(node, ast.Subscript) or isinstance(node.slice, ast.Slice):
+            return _evaluate_reference(evaluator, node)
+        container = evaluator.unwrap(evaluate_target(evaluator, node.value))
+        if isinstance(container, type):
+            return evaluator.evaluate(node)
+        index = evaluator.evaluate(node.slice)
+        insert_default(evaluator, evaluator.resolve(container), index)
+        return evaluator.resolve(evaluator.track(subscript(evaluator, evaluator.resolve(container), index)))
+
+
+def _evaluate_reference(evaluator: Evaluator, node: ast.expr) -> Value:
+    """Evaluate an expression; the result may be Unreadable. An iterator remembers the objects that it read."""
+    first_read = len(evaluator.heap.reads)
+    require_eager(found := evaluator.evaluate_node(node))
+    found = evaluator.resolve(evaluator.track(found))
+    if isinstance(inner := found.value if isinstance(found, sym.Maybe) else found, OneShotIterator):
+        inner.reads = inner.reads.union(evaluator.heap.reads[first_read:])
+    _note_read(evaluator, inner)
+    return found
+
+
+def _note_read(evaluator: Evaluator, value: Value) -> None:
+    """Record the objects that using the value may read. A field of a record counts when it is selected."""
+    if isinstance(value, OneShotIterator):
+        evaluator.heap.reads += value.reads
+    elif isinstance(value, BoundMethod):
+        _note_read(evaluator, value.receiver)
+    elif sym.is_sequence(value) or isinstance(value, SymCollection):
+        evaluator.heap.reads += {ancestor for site in find_sites(value) for ancestor in site.ancestors}
+
+
+def evaluate_node(evaluator: Evaluator, node: ast.expr) -> Value:
+    """Evaluate an expression by the function for its kind of node."""
+    match node:
+        case ast.Constant(constant):
+            return to_symbolic(constant)
+        case ast.Name(name):
+            return look_up_name(evaluator, name)
+        case ast.Attribute():
+            return _evaluate_attribute(evaluator, node)
+        case ast.Subscript():
+            return _evaluate_subscript(evaluator, node)
+        case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
+            elements = list(map(partial(_evaluate_element, evaluator), parts))
+            row = concatenate(evaluator, list if isinstance(node, ast.List) else tuple, elements)
+            return to_set(evaluator, row, set) if isinstance(node, ast.Set) else row
+        case ast.Dict(keys, values) if not assigned_names([node]):
+            return _evaluate_dict(evaluator, keys, values)
+        case ast.BinOp() | ast.UnaryOp() | ast.BoolOp() | ast.Compare() | ast.IfExp():
+            return _evaluate_operator(evaluator, node)
+        case ast.GeneratorExp() | ast.ListComp() | ast.SetComp() | ast.DictComp():
+            return evaluate_comprehension(evaluator, node)
+        case ast.JoinedStr(parts):
+            return evaluator.format_values(list(map(evaluator.evaluate, parts)))
+        case ast.FormattedValue():
+            return _evaluate_field(evaluator, node)
+        case ast.NamedExpr(target, source) if evaluator.scope.test_path is evaluator.path:
+            evaluator.assign(target, found := evaluator.evaluate(source))
+            return found
+        case ast.Slice(lower, upper, None):
+            return Span(
+                *(to_index(evaluator, evaluator.evaluate(end), "an index") if end else None for end in (lower, upper))
+            )
+        case ast.Lambda():
+            return make_closure(evaluator, node)
+        case ast.Call(keywords=keywords) if all(keyword.arg for keyword in keywords):  # no `**options`
+            return _evaluate_call(evaluator, node)
+    raise unsupported_expression(node)
+
+
+def _evaluate_all(evaluator: Evaluator, *nodes: ast.expr) -> list[Value]:
+    """Evaluate operands from left to right. A later one may change the object of an earlier one."""
+    values = list(map(evaluator.evaluate, nodes))
+    return [*map(evaluator.resolve, values[:-1]), values[-1]]
+
+
+def _evaluate_field(evaluator: Evaluator, node: ast.FormattedValue) -> Value:
+    """Evaluate a field of an f-string, such as `{count:>3}`."""
+    value = evaluator.evaluate(node.value)
+    value = value if node.conversion < 0 else evaluator.format_values([value])  # as with `!r`
+    match node.format_spec:
+        case None:
+            return evaluator.format_values([value])
+        case ast.JoinedStr([ast.Constant(str(specification))]):
+            return format_field(evaluator, value, specification)
+    raise Unsupported("the format of a field is computed", "write a fixed one, such as :>3")
+
+
+def _evaluate_attribute(evaluator: Evaluator, node: ast.Attribute) -> Value:
+    name = node.attr
+    match node.value:
+        case ast.Call(ast.Name("super"), [], []) if look_up_name(evaluator, "super") is super:
+            return super_attribute(evaluator, name)
+    if name not in MUTATING_METHODS:
+        return evaluator.attribute(evaluator.unwrap(evaluator.evaluate(node.value)), name)
+    target = evaluator.unwrap(evaluate_target(evaluator, node.value))
+    is_write_only = isinstance(target, sym.Unreadable) and name in APPENDING_METHODS
+    return BoundMethod(name, target) if is_write_only else evaluator.attribute(target, name)
+
+
+def _evaluate_subscript(evaluator: Evaluator, node: ast.Subscript) -> Value:
+    container = evaluator.unwrap(evaluator.evaluate(node.value))
+    match node.slice:
+        case ast.Slice(lower, upper, None):
+            start, stop = (
+                to_index(evaluator, evaluator.evaluate(end), "an index") if end else None for end in (lower, upper)
+            )
+            return evaluator.get_slice(evaluator.resolve(container), start, stop)
+    if any(container is kind for kind in (frozenset, set, tuple, list, dict, deque)):  # a type, as in set[int]()
+        _check_annotation(evaluator, node.slice)
+        return container[Any]
+    key = evaluator.evaluate(node.slice)
+    return subscript(evaluator, evaluator.resolve(container), key)
+
+
+def _evaluate_operator(evaluator: Evaluator, node: ast.expr) -> Value:
+    match node:
+        case ast.BinOp(left, op, right):
+            return evaluator.binary(type(op), *_evaluate_all(evaluator, left, right))
+        case ast.UnaryOp(ast.Not(), operand):
+            return smt.not_(evaluator.evaluate_test(operand))
+        case ast.UnaryOp(ast.USub(), operand):
+            return evaluator.binary(ast.Sub, smt.ZERO, evaluator.evaluate(operand))
+        case ast.UnaryOp(ast.Invert(), operand):
+            return invert_mask(evaluator.evaluate(operand))
+        case ast.BoolOp(junction, parts):
+            return _short_circuit(evaluator, junction, parts)
+        case ast.Compare(left, ops, [right, *further]) if not assigned_names(further):
+            sides = _evaluate_all(evaluator, left, right)
+            if isinstance(ops[0], ast.Lt | ast.LtE | ast.Gt | ast.GtE):
+                sides = list(map(evaluator.unwrap, sides))
+            if any(map(sym.is_array, sides)) and not further and not isinstance(ops[0], _IDENTITY_AND_MEMBERSHIP):
+                return compare_arrays(evaluator, type(ops[0]), *sides)
+            with evaluator.read_only("in a chain of comparisons"):  # Python may not get to these operands
+                sides += map(evaluator.evaluate, further)
+            return smt.and_(*map(partial(compare_operands, evaluator), map(type, ops), sides, sides[1:]))
+        case ast.IfExp(test, yes, no):
+            holds = evaluator.evaluate_test(test)
+            return evaluate_conditional(
+                evaluator, holds, lambda: evaluator.evaluate(yes), lambda: evaluator.evaluate(no)
+            )
+    raise unsupported_expression(node)
+
+
+def _short_circuit(evaluator: Evaluator, op: ast.boolop, parts: Sequence[ast.expr]) -> Value:
+    """Evaluate `and` or `or`. If the operands have different types, only the truth of the result is known."""
+    first = evaluator.evaluate(parts[0])
+    if len(parts) == 1:
+        return first
+    needs_rest = sym.to_bool(first) if isinstance(op, ast.And) else smt.not_(sym.to_bool(first))
+    if needs_rest is smt.FALSE:
+        return first
+    with evaluator.assuming(needs_rest):
+        rest = _short_circuit(evaluator, op, parts[1:])
+    # `first` is the result only if it is true for `or`, or false for `and`, which simplifies it.
+    if isinstance(first, Term) and first.sort == smt.BOOL:
+        first = smt.constant(isinstance(op, ast.Or))
+    elif isinstance(first, sym.Maybe) and isinstance(op, ast.Or):
+        first = first.value
+    try:
+        return sym.merge(needs_rest, rest, first)
+    except Unsupported:
+        return sym.TruthOnly(smt.ite(needs_rest, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or))))
+
+
+def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
+    function = evaluator.evaluate(node.func)
+    if (function is list or function is tuple) and len(node.args) == 1:
+        evaluator.consumed_calls.add(node.args[0])
+    args = _evaluate_arguments(evaluator, node.args)
+    keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
+    evaluator.consumed_function = getattr(function, "function", function) if node in evaluator.consumed_calls else None
+    evaluator.consumed_calls.discard(node)
+    # A later argument may have changed the object of an earlier one, so all are read again.
+    args, keywords = list(map(evaluator.resolve, args)), {k: evaluator.resolve(x) for k, x in keywords.items()}
+    first_obligation = len(evaluator.obligations)
+    result = evaluator.call(function, args, keywords)
+    if function is next and _only_asks_for_existence(evaluator, node, args):
+        added = evaluator.obligations[first_obligation:]
+        evaluator.obligations[first_obligation:] = [one for one in added if one.text != ONLY_ONE]
+    return result
+
+
+def _only_asks_for_existence(evaluator: Evaluator, node: ast.Call, args: list[Value]) -> bool:
+    """Return whether this call of `next` only finds out if there is an item, so that any item may come first."""
+    match args:
+        case [OneShotIterator(items), None]:
+            return is_never_none(items) and is_only_tested_for_none(node, evaluator.scope.function)
+    return False
+
+
+def _evaluate_arguments(evaluator: Evaluator, nodes: Sequence[ast.expr]) -> list[Value]:
+    """Evaluate the positional arguments of a call."""
+    parts = (iterate(evaluator, _evaluate_element(evaluator, node)) for node in nodes)
+    return [arg for part in parts for arg in (part.items if isinstance(part, SymTuple) else [StarArgument(part)])]
+
+
+def _evaluate_element(evaluator: Evaluator, node: ast.expr) -> Value:
+    if not isinstance(node, ast.Starred):
+        return sym.tuple_of(evaluator.evaluate(node))
+    starred = evaluator.evaluate(node.value)
+    return starred if isinstance(starred, Slice) else iterate(evaluator, starred)
+
+
+def _evaluate_dict(evaluator: Evaluator, keys: Sequence[ast.expr | None], values: Sequence[ast.expr]) -> Value:
+    """Evaluate `{key: value, **other}`. If all keys are fixed strings, the result is a record."""
+    pairs, parts = list[tuple[Value, Value]](), list[Value]()
+    for key_node, value_node in zip(keys, values, strict=True):
+        if key_node:
+            pairs.append((evaluator.evaluate(key_node), evaluator.evaluate(value_node)))
+            parts.append(sym.tuple_of(sym.tuple_of(*pairs[-1])))
+        elif sym.is_a(other := evaluator.unwrap(evaluator.evaluate(value_node)), dict):
+            pairs.append((None, other))
+            parts.append(other)
+        elif isinstance(other, SymTuple) and is_dict_record(other.kind):
+            pairs += zip(field_names(other.kind), other.items, strict=True)
+            parts.append(other)
+        else:
+            raise Unsupported(f"** is applied to {sym.describe(other)}", "put dict(...) around it")
+    if pairs and all(type(key) is str for key, _ in pairs):
+        return make_keyed_record(dict(pairs))
+    return reduce(partial(merge_dicts, evaluator), map(partial(to_dict, evaluator), parts), SymCollection(dict, ()))
+
+
+def make_closure(evaluator: Evaluator, node: Definition) -> Closure:
+    """Create the value of a lambda or a local function, with its defaults."""
+    spec = node.args
+    if not evaluator.scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
+        annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(spec)]
+        for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):
+            _check_annotation(evaluator, annotation)
+    defaults = [*zip(reversed([*spec.posonlyargs, *spec.args]), reversed(spec.defaults), strict=False)][::-1]
+    defaults += [(arg, default) for arg, default in zip(spec.kwonlyargs, spec.kw_defaults, strict=True) if default]
+    return Closure(node, evaluator.scope, {arg.arg: evaluator.evaluate(default) for arg, default in defaults})
+
+
+def _check_annotation(evaluator: Evaluator, node: ast.expr) -> None:
+    local = [name for name in mentioned_names(node) if not evaluator.scope.is_global(name)]
+    require_plain_type(node, evaluator.scope.function.__globals__, local)

@@ -1,0 +1,161 @@
+"""Executes each kind of statement other than `for` and `try`, mostly by handing it to the module for that kind.
+
+A statement changes the variables of the current scope, and returns a `Flow`: the condition under which the next
+statement is reached, and the early exits (see `control_flow`).
+
+    x = a + 1       x becomes the term a + 1; the next statement is always reached
+    return x        an `Exit` with the value of x; the next statement is never reached
+    assert x > 0    a proof obligation: x > 0 wherever this line is reached
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+import sys
+from typing import TYPE_CHECKING
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.names import assigned_names, has_jump
+from ..operations.iteration import iterate
+from ..operations.mutation import ReadsTarget
+from ..operations.sequences import concatenate
+from ..rewrite_advice import NOT_RAISED, unsupported_statement
+from ..rewriting.desugaring import rewrite_as_loop
+from ..values import Value
+from ..values.constants import to_symbolic
+from ..values.heap import find_sites
+from ..values.scopes import YIELDED, Closure, Exit
+from .assignments import evaluate_assigned, execute_augmented, execute_delete
+from .attributes import look_up_name
+from .control_flow import FALLS_THROUGH, Flow, evaluate_condition, execute_while_once
+from .expressions import make_closure
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+def execute_basic(evaluator: Evaluator, node: ast.stmt) -> Flow:
+    """Execute one statement that is no `for` and no `try`. Raises Unsupported for one without a translation."""
+    match node:
+        case ast.Pass() | ast.Expr(ast.Constant()) | ast.AnnAssign(ast.Name(), value=None):
+            pass
+        case ast.Return(source):
+            result = source and evaluator.evaluate(source)
+            result = look_up_name(evaluator, YIELDED) if YIELDED in evaluator.scope.variables else result
+            return Flow(smt.FALSE, [Exit(ast.Return, smt.TRUE, dict(evaluator.scope.variables), result)])
+        case ast.Continue() | ast.Break():
+            return Flow(smt.FALSE, [Exit(type(node), smt.TRUE, dict(evaluator.scope.variables))])
+        case ast.If(test, yes, no):
+            return (
+                FALLS_THROUGH
+                if _skips_bookkeeping(evaluator, node)
+                else evaluator.execute_if(evaluate_condition(evaluator, test), yes, no)
+            )
+        case ast.While(_, body, []) if evaluator.choices and not has_jump(body):
+            return execute_while_once(evaluator, node)
+        case ast.While(test, _, []) if evaluator.evaluate_test(test) is smt.FALSE:
+            pass
+        case ast.Assert(test):
+            _require_no_error(evaluator, evaluator.evaluate_test(test), "the assertion holds")
+        case ast.Raise():
+            _require_no_error(evaluator, smt.FALSE, NOT_RAISED)
+            return Flow(smt.FALSE, [])
+        case ast.FunctionDef(name=name, decorator_list=[]):
+            evaluator.bind(name, make_closure(evaluator, node))
+        case ast.Import(aliases) | ast.ImportFrom(names=aliases, level=0):
+            for alias in aliases:
+                evaluator.bind(alias.asname or alias.name, _find_import(getattr(node, "module", None), alias.name))
+        case ast.Assign(targets, source):
+            value = evaluate_assigned(evaluator, targets[0], source)
+            for target in targets:
+                evaluator.assign(target, value)
+        case ast.AnnAssign(target, _, ast.expr() as source):
+            evaluator.assign(target, evaluate_assigned(evaluator, target, source))
+        case ast.AugAssign(target, op, source) if not assigned_names([source]):
+            execute_augmented(evaluator, target, type(op), source)
+        case ast.Delete([ast.Name() | ast.Subscript() as target]):
+            execute_delete(evaluator, target)
+        case ast.Expr(ast.Yield(ast.expr() as source) | ast.YieldFrom(source) as how):
+            value = evaluator.evaluate(source)
+            more = sym.tuple_of(value) if isinstance(how, ast.Yield) else iterate(evaluator, value)
+            evaluator.heap.yielded.update(find_sites(more))
+            evaluator.scope.variables[YIELDED] = concatenate(evaluator, tuple, (look_up_name(evaluator, YIELDED), more))
+        case ast.Expr(source):
+            _execute_expression(evaluator, source)
+        case _:
+            raise unsupported_statement(node)
+    return FALLS_THROUGH
+
+
+def _require_no_error(evaluator: Evaluator, condition: Term, text: str) -> None:
+    """Record the obligation of an `assert` or a `raise`, unless it holds because there are at least 2 processes."""
+    first = len(evaluator.obligations)
+    evaluator.require(condition, text)
+    evaluator.obligations[first:] = [
+        one for one in evaluator.obligations[first:] if not _holds_in_any_group(one.formula)
+    ]
+
+
+def _holds_in_any_group(formula: Term) -> bool:
+    """Return whether the formula follows from the least number of processes that `Bounds` accepts."""
+    is_group = smt.lt(smt.ONE, smt.PROCESS_COUNT)
+    return is_group.symbols <= formula.symbols and is_valid(smt.implies(is_group, formula))
+
+
+def _skips_bookkeeping(evaluator: Evaluator, node: ast.If) -> bool:
+    """Return whether the statement only logs, or raises an untracked high-water mark; if so, check its code."""
+    match node:
+        case ast.If(ast.Call(ast.Attribute(logger, "isEnabledFor"), [level], []), body, []):
+            with evaluator.read_only("in code that depends on the log level"):
+                if all(isinstance(x, ast.Expr) for x in body) and evaluator.evaluate(logger) is sym.LOGGER:
+                    sym.to_int(evaluator.evaluate(level))
+                    for statement in body:
+                        evaluator.evaluate(statement.value)  # type: ignore[attr-defined]
+                    return True
+    if not (parts := _split_high_water_mark(node)):
+        return False
+    mark, others = parts
+    with evaluator.read_only("in the update of a statistic"):
+        if not isinstance(old := evaluator.evaluate(mark), sym.Untracked):
+            return False
+        evaluator.assign(mark, evaluator.call(max, [old, *map(evaluator.evaluate, others)], {}))
+    return True
+
+
+def _split_high_water_mark(node: ast.stmt) -> tuple[ast.expr, list[ast.expr]] | None:
+    """For `if size > stats.peak: stats.peak = size`, return the target and the other expressions; else None."""
+    match node:
+        case ast.If(
+            ast.Compare(a, [ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE()], [b]), [ast.Assign([target], new)], []
+        ):
+            for mark, other in ((a, b), (b, a)):
+                is_field = re.fullmatch(r"\w+(\.\w+|\['\w+'\])+", text := ast.unparse(mark))
+                if is_field and text == ast.unparse(target):
+                    return mark, [other, new]
+    return None
+
+
+def _execute_expression(evaluator: Evaluator, node: ast.expr) -> None:
+    """Evaluate an expression for its effect. `A.update(x for ...)` is executed as a loop if the items read A."""
+    writes, obligations = len(evaluator.heap.writes), len(evaluator.obligations)
+    try:
+        evaluator.evaluate(node)
+    except ReadsTarget:
+        if len(evaluator.heap.writes) > writes or not (loop := rewrite_as_loop(node)):
+            raise
+        del evaluator.obligations[obligations:]
+        evaluator.call(Closure(loop, evaluator.scope, {}), [], {})
+
+
+def _find_import(package: str | None, name: str) -> Value:
+    """Return what `from package import name` binds, or `import name`. The import must not have to execute a module."""
+    module = package or name
+    loaded = sys.modules.get(module)
+    if module in sys.stdlib_module_names and loaded and (not package or name in vars(loaded)):
+        return to_symbolic(vars(loaded)[name] if package else loaded)
+    raise Unsupported(f"{name} is imported in a function", "import it at the top of the file")

@@ -1,0 +1,234 @@
+"""Translates a direct model into formulas: the initial state, the effect of a send, and when a copy is delivered.
+
+A direct model has no buffers, relays or control messages. A copy is a message to one destination, with its control
+information. A shape is the inferred type of a stored value, a cell defines one SMT function of it, and a `Branch` is a
+comprehension `item for bound if test`. Under semantic order each event names the earlier event that it depends on.
+
+`translate_direct` executes each method on an arbitrary state. For `clock[me - 1] += 1` in `send`, the result is the
+cell "state.clock(p) + 1 if p == me, else state.clock(p)". An arbitrary state needs a shape, and the shape depends on
+what the methods store. So all methods are executed again, and the shapes *widened* to cover their results, until
+nothing changes. The same rounds find the `Sharing`: the places at which a stored object may have two names (`heap`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from precede.models import Model, Packet, Step
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import DEST, RANK, Term
+from .. import values as sym
+from ..context import Translation
+from ..encoding import shapes
+from ..encoding.cells import Cell, to_cells
+from ..encoding.shape_inference import STORABLE_ADVICE, widen_without_queues
+from ..encoding.shapes import Shape
+from ..errors import MissingShape, Unsupported, first_with_others, locate_errors, source_location
+from ..evaluator import Evaluator
+from ..operations.iteration import iterate
+from ..state import Obligation
+from ..values import Branch, SymTuple, Value
+from ..values.heap import Sharing
+from ..values.preconditions import are_confusable
+from .bookkeeping import require_tracked, run_translation, untrack_initial, untrack_stored
+from .model_interface import (
+    CONTROL,
+    DEPENDS_ON,
+    MAX_WIDENINGS,
+    ME,
+    NUMBER,
+    PROCESS_CONSTANTS,
+    STATE,
+    TO,
+    overrides,
+    require_supported_model,
+    step_sequences,
+    symbolic_message,
+    symbolic_packet,
+    track_inputs,
+    widen_sharing,
+)
+
+METHODS = ("start", "send", "receive")
+
+
+@dataclass
+class Action:
+    """One translated method: its `guard`, the `state` after it, and the `control` information on the copy to TO.
+
+    `cells` has both values as functions. The translation is exact provided that the `obligations` hold.
+    """
+
+    name: str
+    location: tuple[str, int]
+    guard: Term = smt.TRUE
+    state: Value = None
+    control: Value = None
+    cells: list[Cell] = field(default_factory=list)
+    obligations: list[Obligation] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class SymbolicAlgorithm:
+    """A translated direct model, with the shapes of its state and of its control information."""
+
+    state: Shape
+    control: Shape
+    start: Action
+    send: Action
+    receive: Action
+    internal: Action | None = None
+    """The internal events of a `semantic` order, if the model has any."""
+    semantic: bool = False
+    sharing: Sharing = field(default_factory=Sharing, compare=False)
+    translation: Translation = field(default_factory=Translation, compare=False, repr=False)
+
+    @property
+    def actions(self) -> list[Action]:
+        """All translated methods."""
+        return [one for one in (self.start, self.send, self.receive, self.internal) if one]
+
+
+def translate_direct(model: Model) -> SymbolicAlgorithm:
+    """Translate a direct model into formulas. Raises Unsupported, with the file and line of the offending code."""
+    assert model.direct
+    return run_translation(partial(_translate, model))
+
+
+def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
+    """Execute the methods until the shapes are stable, and then encode their results as cells."""
+    require_supported_model(model)
+    state: Any = None
+    control: Any = None
+    sharing = Sharing()
+    methods = (*METHODS, "internal") if overrides(model, "internal") else METHODS
+    for _ in range(MAX_WIDENINGS):  # a set that is empty at first shows its shape only after some steps
+        before, actions, errors = (state, control, sharing), [], []
+        for name in methods:
+            action = Action(name, source_location(getattr(model, name)))
+            evaluator = Evaluator(translation, location=action.location)
+            try:
+                with locate_errors(action.location):
+                    _execute_method(evaluator, model, action, (state, control), sharing)
+                    state = widen_without_queues(state, action.state, PROCESS_CONSTANTS)
+                    control = widen_without_queues(control, action.control) if name == "send" else control
+                    sharing = widen_sharing(sharing, action.guard, **{STATE: action.state, CONTROL: action.control})
+                    if shapes.has_queue(state) or shapes.has_queue(control):
+                        raise Unsupported("a tuple of varying length is stored", STORABLE_ADVICE)
+            except Unsupported as error:
+                if state is None or control is None:
+                    raise
+                errors.append(error)  # it may be due to a collection that has only been seen empty
+            actions.append((action, evaluator))
+        if before == (state, control, sharing):
+            break
+    else:
+        raise Unsupported("the state grows deeper with each step", STORABLE_ADVICE).at(action.location)
+    if errors:
+        raise first_with_others(errors)
+    # The shapes are final, so the stored values can be encoded as functions.
+    for action, evaluator in actions:
+        with locate_errors(action.location), evaluator.assuming(action.guard):
+            action.cells = list(to_cells(state, action.state, STATE, evaluator.require))
+            if action.name == "send":
+                with evaluator.assuming(DEST(ME, NUMBER, TO)):
+                    action.cells += to_cells(control, action.control, CONTROL, evaluator.require)
+        action.obligations = evaluator.obligations
+    start, send, receive, *optional = (action for action, _ in actions)
+    internal = next((one for one in optional if one.guard is not smt.FALSE), None)
+    return SymbolicAlgorithm(state, control, start, send, receive, internal, model.semantic, sharing, translation)
+
+
+def _execute_method(
+    evaluator: Evaluator, model: Model, action: Action, stored: tuple[Shape, Shape], sharing: Sharing
+) -> None:
+    """Execute one method on an arbitrary state and message, and record the model contract as obligations."""
+    method, (state, control) = evaluator.attribute(model, action.name), stored
+    if action.name == "start":
+        action.state = untrack_initial(
+            evaluator.translation, evaluator.call(method, [RANK(ME), smt.PROCESS_COUNT], {}), STATE
+        )
+        return
+    argument = symbolic_message(ME, NUMBER) if action.name == "send" else symbolic_packet(control, ME)
+    arguments = [shapes.arbitrary_value(state, STATE)]
+    if action.name != "internal":
+        arguments.append(argument)
+    result = evaluator.call(method, track_inputs(evaluator, arguments, sharing), {})
+    if action.name == "internal" and result in (None, SymTuple(tuple, ()), SymTuple(list, ())):
+        action.guard, action.state = smt.FALSE, shapes.arbitrary_value(state, STATE)
+        return
+    action.guard, step = _extract_single_step(evaluator, result, model.semantic)
+    with evaluator.assuming(action.guard):
+        action.state, packets, delivered, depends_on, _ = map(evaluator.unwrap, step.items)
+        action.state = untrack_stored(evaluator.translation, action.state, state)
+        require_tracked(sym.tuple_of(packets, delivered, depends_on))
+        if (depends_on is not None) != model.semantic:
+            raise Unsupported("the step's depends_on does not fit the model", "give it exactly if `semantic` is True")
+        packets, delivered = step_sequences(packets, delivered)
+        if action.name == "send":
+            evaluator.require(smt.not_(sym.to_bool(delivered)), "send delivers nothing")
+            action.control = _extract_control(evaluator, packets, argument)
+        elif action.name == "internal":
+            has_effect = smt.or_(sym.to_bool(packets), sym.to_bool(delivered))
+            evaluator.require(smt.not_(has_effect), "internal transmits and delivers nothing")
+        else:
+            evaluator.require(smt.not_(sym.to_bool(packets)), "receive transmits nothing")
+            delivers_own = sym.equal(delivered, sym.tuple_of(sym.field_of(argument, "message")))
+            evaluator.require(delivers_own, "receive delivers the message of the packet")
+
+
+def _extract_single_step(evaluator: Evaluator, result: Value, semantic: bool) -> tuple[Term, SymTuple]:
+    """Merge the alternatives that a method returns into one guard and one Step. They must exclude each other."""
+    has_result, result = sym.split_optional(result)
+    steps: list[Branch] = []
+    if result is not None:
+        steps += sym.branches(sym.tuple_of(result) if sym.is_a(result, Step) else iterate(evaluator, result))
+    if not steps or not all(sym.is_a(b.item, Step) for b in steps):
+        raise MissingShape("the method gives no Step", "return a Step, or None while it has to wait")
+    if semantic:
+        steps = [_select_by_dependency(b) for b in steps]
+        with evaluator.assuming(has_result):
+            text = "there is at most one alternative for each value of depends_on"
+            evaluator.require(smt.not_(sym.has_several(steps)), text)
+    elif any(  # a branch may have several steps, or give one together with an earlier branch
+        b.bound or not all(is_valid(smt.not_(smt.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)
+    ):
+        raise Unsupported("the method gives several alternatives", "make each a reading, and prove them one by one")
+    return smt.and_(has_result, smt.or_(*(b.test for b in steps))), sym.merge_cases([(b.test, b.item) for b in steps])
+
+
+def _select_by_dependency(steps: Branch) -> Branch:
+    """Select the alternative that depends on event DEPENDS_ON."""
+    depends_on = sym.to_int(sym.field_of(steps.item, "depends_on"))
+    solution, test = smt.solve(steps.bound, smt.and_(smt.eq(depends_on, DEPENDS_ON), steps.test))
+    if len(solution) < len(steps.bound):
+        what = "depends_on does not tell the alternatives apart"
+        raise Unsupported(what, "write Step(..., depends_on=p) for p in ...")
+    return Branch((), test, sym.substitute(steps.item, solution))
+
+
+def _extract_control(evaluator: Evaluator, packets: Value, message: SymTuple) -> Value:
+    """Return the control information of the copy to TO."""
+    text, cases = "send transmits one copy of the message to each destination", list[tuple[Term, Value]]()
+    for bound, test, item, _ in sym.branches(packets):
+        if not sym.is_a(item, Packet):
+            raise Unsupported(f"send transmits {sym.describe(item)}", "transmit one Packet for each destination")
+        sender, to, copy, control = item.items
+        if are_confusable(sym.tuple_of(sender, to, copy), sym.tuple_of(RANK(ME), RANK(TO), message)):
+            what = "a packet has a process or a message of another type"
+            raise Unsupported(what, "pass the Message on as it was given")
+        dests = sym.field_of(message, "dests")
+        is_copy = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(dests, to), sym.equal(copy, message))
+        evaluator.require(smt.implies(test, is_copy), text)
+        # Find the values of the loop variables that give the copy to TO. Exactly one branch must have it.
+        solution, is_for_to = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
+        if len(solution) < len(bound):
+            what = "the copies are not made by one loop over the destinations"
+            raise Unsupported(what, "write `for d in message.dests`")
+        evaluator.require(smt.not_(smt.and_(is_for_to, smt.or_(*(other for other, _ in cases)))), text)
+        cases.append((is_for_to, sym.substitute(control, solution)))
+    evaluator.require(smt.implies(DEST(ME, NUMBER, TO), smt.or_(*(is_for_to for is_for_to, _ in cases))), text)
+    return sym.merge_cases(cases) if cases else None

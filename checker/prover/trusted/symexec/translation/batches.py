@@ -1,0 +1,192 @@
+"""Translates a model whose packets carry a list of earlier messages, a *batch*, which `receive` delivers in that order.
+
+Causal order then rests on the order of lists and dicts, which the evaluator otherwise forgets. The extension
+`OrderedMessages` keeps it in two places:
+
+    past[(k, t)] = message                       a dict of messages keeps the order of insertion, as a queue does
+    sorted(past, key=lambda m: len(deps[m]))     a queue; proof obligation: no two messages have the same key
+
+The loop strategy `AppendingLoops` keeps it in a third: a loop that reads the list to which it appends. A `Branch` is a
+comprehension `item for bound if test`, and its predicate `ahead` says which of two items comes first.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from precede.models import Message, Model, Packet, Step
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..extension import Extension, Proceed
+from ..loops.appending_loops import AppendingLoops, is_ordered_dict
+from ..operations.iteration import iterate, map_items
+from ..operations.objects import view_of
+from ..operations.sorting import sort_keys
+from ..syntax.control_flow import Flow
+from ..values import Branch, SymCollection, SymTuple, Value
+from ..values.heap import Sharing, find_sites, map_parts
+from ..values.item_order import leaves
+from .handlers import Handler, SymbolicProtocol
+from .methods import Translated, translate_method
+from .model_interface import CONTROL, FROM, ME, NUMBER, SENDER, STATE, symbolic_message
+
+KEYED_BY_ID = "a dict has each message under its own (sender, number)"
+NO_TIES = "no two messages have the same key of sorting"
+CONSTANTS = (smt.RANK, smt.DEST, smt.PROCESS_COUNT.data)
+
+
+@dataclass(frozen=True)
+class KeyOrder:
+    """The `ahead` predicate of items that are sorted by the tuple `numbers`, which are terms over `bound`."""
+
+    bound: tuple[Term, ...]
+    numbers: tuple[Term, ...]
+
+    def key_at(self, values: Sequence[Term]) -> list[Term]:
+        """Return the key of the item with these values of its variables."""
+        return [smt.substitute(number, dict(zip(self.bound, values, strict=True))) for number in self.numbers]
+
+    def __call__(self, *values: Term) -> Term:
+        """Return the formula "the item of the first half of the values comes before that of the second half"."""
+        first, second = self.key_at(values[: len(self.bound)]), self.key_at(values[len(self.bound) :])
+        is_less = smt.FALSE
+        for a, b in reversed(list(zip(first, second, strict=True))):
+            is_less = smt.or_(smt.lt(a, b), _has_smaller_summands(a, b), smt.and_(smt.eq(a, b), is_less))
+        return is_less
+
+
+def _has_smaller_summands(a: Term, b: Term) -> Term:
+    """Return a formula that implies a < b for sums, as a proper subset has a smaller `len`. Z3 needs this hint."""
+    if a.op != "sum" or a.data != b.data:
+        return smt.FALSE
+    (bound, small), (others, large) = smt.open_binder(a), smt.open_binder(b)
+    large = smt.substitute(large, dict(zip(others, bound, strict=True)))
+    return smt.and_(smt.forall(bound, smt.le(small, large)), smt.exists(bound, smt.lt(small, large)))
+
+
+def _is_fixed_in_call(term: Term, variables: set[Term]) -> bool:
+    """Return whether a term depends only on these variables and on the arguments, which no substitution changes."""
+    return term.free.keys() <= variables and all(s.role in (STATE, CONTROL) or s in CONSTANTS for s in term.symbols)
+
+
+class OrderedMessages(Extension):
+    """Keeps the order of dicts of messages, and of messages that are sorted by a key."""
+
+    def on_track_input(self, proceed: Proceed[Value], name: str, value: Value, sharing: Sharing) -> Value:
+        """Track an argument, in whose dicts the key (sender, number) determines its Message."""
+        return proceed(name, _with_keyed_messages(value) if name in (STATE, CONTROL) else value, sharing)
+
+    def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
+        """Execute one statement. The lists in a method's Step become tuples, so that they merge with an empty one."""
+        flow = proceed(node)
+        if not isinstance(node, ast.Return) or len(self.evaluator.call_stack) > 1:
+            return flow
+        return flow._replace(exits=[one._replace(value=_with_tuples(one.value)) for one in flow.exits])
+
+    def on_with_item(self, proceed: Proceed[Value], value: Value, index: Value, item: Value) -> Value:
+        """Evaluate `value[index] = item`. In a dict of messages, an old key keeps its place and a new one goes last."""
+        changed, entry = proceed(value, index, item), sym.tuple_of(index, item)
+        if not is_ordered_dict(value) or not _has_message(entry) or find_sites(entry):
+            return changed
+        replaced = sym.filter_branches(value, lambda old: sym.equal(sym.key_of(old), index))
+        differs = (smt.and_(old.test, smt.not_(sym.equal(sym.value_of(old.item), item))) for old in replaced)
+        if not is_valid(smt.not_(smt.and_(self.evaluator.path, smt.or_(*differs)))):
+            return changed  # a value may be overwritten, and the order is given up
+        new = Branch((), smt.not_(sym.contains(value, index)), entry)
+        return SymCollection(dict, (*value.branches, new), ordered=True)
+
+    def on_members(self, proceed: Proceed[Value], value: Value) -> Value:
+        """Return the result of iterating; for a dict of messages, its keys in their order."""
+        found = proceed(value)
+        return replace(found, ordered=True) if is_ordered_dict(value) else found
+
+    def on_call_method(
+        self, proceed: Proceed[Value], value: Value, name: str, args: list[Value], keywords: dict[str, Value]
+    ) -> Value:
+        """Evaluate a method. The values and the items of a dict of messages are in its order."""
+        if name in ("values", "items") and not args and not keywords and is_ordered_dict(value):
+            entries = map_items(self.evaluator, value, sym.value_of) if name == "values" else value
+            return view_of(self.evaluator, value, SymCollection(object, entries.branches, ordered=True))
+        return proceed(value, name, args, keywords)
+
+    def on_sort(
+        self, proceed: Proceed[SymCollection], iterable: Value, /, *, key: Value = None, reverse: Value = smt.FALSE
+    ) -> SymCollection:
+        """Evaluate `sorted`. Messages that are sorted by a key of numbers form a queue."""
+        items = iterate(self.evaluator, iterable)
+        found = proceed(items, key=key, reverse=reverse)
+        is_plain = key is not None and reverse is smt.FALSE and isinstance(items, SymCollection)
+        if not is_plain or len(items.branches) != 1 or not _has_message(items.branches[0].item):
+            return found
+        (branch,), (keyed,) = items.branches, sym.branches(sort_keys(self.evaluator, items, key))
+        numbers = tuple(leaves(sym.substitute(keyed.item, dict(zip(keyed.bound, branch.bound, strict=True)))))
+        variables = {*branch.bound, ME, SENDER, NUMBER, FROM}
+        if not all(isinstance(x, Term) and x.sort == smt.INT and _is_fixed_in_call(x, variables) for x in numbers):
+            return found
+        order, twin = KeyOrder(branch.bound, numbers), branch.freshen()
+        ties = smt.and_(branch.test, twin.test, smt.all_equal(order.key_at(twin.bound), numbers))
+        self.evaluator.require(smt.implies(ties, smt.all_equal(branch.bound, twin.bound)), NO_TIES)
+        return SymCollection(list, (branch._replace(ahead=order),), ordered=True)
+
+
+def _with_tuples(step: Value) -> Value:
+    """Return a Step with tuples for its lists of packets and of deliveries, and any other value as it is."""
+    if not sym.is_a(step, Step):
+        return step
+    state, *effects = step.items
+    return SymTuple(Step, (state, *(replace(x, kind=tuple) if sym.is_a(x, list) else x for x in effects)))
+
+
+def _has_message(value: Value) -> bool:
+    return sym.is_a(value, Message) or (isinstance(value, SymTuple) and any(map(_has_message, value.items)))
+
+
+def _message_named(key: Value) -> Value:
+    """Return the Message that a key (sender, number) identifies, or None for any other key."""
+    match key:
+        case SymTuple(items=(Term() as sender, Term() as number)) if sender.data == smt.RANK and number.sort == smt.INT:
+            return symbolic_message(smt.process_of(sender), number)
+    return None
+
+
+def _is_keyed_by_id(entry: Branch) -> bool:
+    return sym.is_a(sym.value_of(entry.item), Message) and _message_named(sym.key_of(entry.item)) is not None
+
+
+def _entries_keyed_by_id(value: Value) -> Iterator[Branch]:
+    """Yield the entries `(sender, number): message` of a dict, or of the dicts among the fields of a record."""
+    if isinstance(value, SymCollection) and value.kind is dict:
+        yield from filter(_is_keyed_by_id, sym.branches(value))
+    for part in value.items if isinstance(value, SymTuple) else ():
+        yield from _entries_keyed_by_id(part)
+
+
+def _with_keyed_messages(value: Value) -> Value:
+    """Return the value in which each of these entries has the Message that its key identifies."""
+    if isinstance(value, SymTuple):
+        return map_parts(value, lambda part, *_: _with_keyed_messages(part))
+    if not (isinstance(value, SymCollection) and value.kind is dict):
+        return value
+
+    def with_message(entry: Value, _: str, branch: Branch | None) -> Value:
+        key = sym.key_of(entry)
+        return sym.tuple_of(key, _message_named(key)) if branch and _is_keyed_by_id(branch) else entry
+
+    return map_parts(value, with_message)
+
+
+def translate_batch_method(model: Model, handler: Handler, protocol: SymbolicProtocol) -> Translated:
+    """Translate a method, and require of each state and packet that it makes what `on_track_input` assumes."""
+    found = translate_method(model, handler, protocol, AppendingLoops(), OrderedMessages())
+    ((_, evaluator),) = found
+    for move in handler.moves:
+        packets = (one for one in sym.branches(move.packets) if sym.is_a(one.item, Packet))
+        for test, value in [(smt.TRUE, move.state), *((x.test, sym.field_of(x.item, "control")) for x in packets)]:
+            for entry in _entries_keyed_by_id(value):
+                is_own = sym.equal(sym.value_of(entry.item), _message_named(sym.key_of(entry.item)))
+                evaluator.require(smt.implies(smt.and_(move.guard, test, entry.test), is_own), KEYED_BY_ID)
+    return found

@@ -1,0 +1,111 @@
+"""Leaves out of a proof the fields of the state that cannot affect a run, such as statistics and histories.
+
+    state.stats.delivered += len(out)
+    state.history.append(("delivered", message))
+
+The translation first takes each field for *bookkeeping* that starts as a constant or an empty collection. Its value is
+then `Untracked`: nothing is known of it but its class. Only operations that cannot fail accept such a value (see
+`operations.untracked`). Any other use, as in a test or a packet, raises `FieldIsUsed`, and the translation starts again
+with that field tracked. So the fields that remain untracked have no influence on any step.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from functools import partial
+from typing import TypeVar
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import magnitudes
+from .. import values as sym
+from ..context import Translation
+from ..encoding.shapes import Fields, Fixed, Shape
+from ..errors import FieldIsUsed
+from ..introspection.classes import field_names
+from ..operations.implicit_calls import too_large_error
+from ..operations.untracked import is_printable, require_fit
+from ..values import SymCollection, SymTuple, Untracked, Value, components
+from ..values.heap import Sharing
+
+Result = TypeVar("Result")
+
+
+def run_translation(translate: Callable[[Translation], Result]) -> Result:
+    """Call `translate` with a new Translation, and start again whenever an untracked field turns out to be used."""
+    while True:
+        translation = Translation()
+        try:
+            with translation.activated():
+                result = translate(translation)
+                _require_small_numbers(translation)
+                return result
+        except FieldIsUsed as error:
+            assert not error.fields <= translation.bookkeeping.used
+            translation.bookkeeping.used |= error.fields
+
+
+def _require_small_numbers(translation: Translation) -> None:
+    """Raise Unsupported if the code uses a number that may be too large; FieldIsUsed if only tracking can tell."""
+    bookkeeping = translation.bookkeeping
+    if use := translation.magnitudes.find_excess():
+        if not use.fields:
+            raise too_large_error(use)
+        raise FieldIsUsed(bookkeeping.multiplied - bookkeeping.used or use.fields)
+
+
+def untrack_initial(translation: Translation, state: Value, path: str) -> Value:
+    """Return the initial state with an untracked value for each field that may be bookkeeping."""
+    known = translation.bookkeeping
+    if not known.is_enabled:
+        return state
+    shared, known.untracked = Sharing().widen({path: state}, overlaps=False).shared, set()
+
+    def visit(value: Value, at: str) -> Value:
+        if isinstance(value, SymTuple) and (names := field_names(value.kind)):
+            items = tuple(visit(item, f"{at}.{name}") for name, item in zip(names, value.items, strict=True))
+            return sym.with_origins(SymTuple(value.kind, items), value.origins)
+        if at == path or at in known.used or at in shared or (kind := _initial_kind(value)) is None:
+            return value
+        known.untracked.add(at)
+        translation.magnitudes.note_stored(magnitudes.UNTRACKED, value)
+        return Untracked(kind, frozenset({at}))
+
+    return visit(state, path)
+
+
+def _initial_kind(value: Value) -> type | None:
+    """Return the `kind` of the untracked value that may stand for this initial value; None if none may."""
+    if isinstance(value, Untracked):
+        return value.kind
+    if isinstance(value, Term):
+        return int if value.op == "const" and value.sort == smt.INT else None
+    if value is None or isinstance(value, str):
+        return object if is_printable(value) else None
+    if not sym.is_a(value, dict, *sym.SEQUENCES, *sym.SETS) or any(sym.branches(value)):
+        return None
+    if isinstance(value, SymCollection) and value.default:
+        return Counter if value.default.value is smt.ZERO else None
+    return value.kind  # type: ignore[no-any-return]
+
+
+def untrack_stored(translation: Translation, state: Value, shape: Shape) -> Value:
+    """Return the state after a step, with an untracked value wherever its shape has one, and nowhere else."""
+    if isinstance(shape, Fixed) and isinstance(shape.value, Untracked):
+        require_fit(translation, shape.value, state)
+        return shape.value
+    if isinstance(shape, Fields) and sym.is_a(state, shape.kind) and field_names(shape.kind):
+        return sym.with_origins(
+            SymTuple(state.kind, tuple(map(partial(untrack_stored, translation), state.items, shape.parts))),
+            state.origins,
+        )
+    return require_tracked(state)
+
+
+def require_tracked(value: Value) -> Value:
+    """Return the value. Raises FieldIsUsed if a part of it is untracked."""
+    for part in components(value):
+        if isinstance(part, Untracked):
+            raise part.error()
+    return value

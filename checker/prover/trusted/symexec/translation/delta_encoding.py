@@ -1,0 +1,300 @@
+"""Supports models with delta encoding: a copy carries only what has changed since the last copy on its channel.
+
+The receiver stores a value for each sender, and updates it from each copy. If copies arrive in FIFO order, that value
+depends only on what the sender has transmitted, so the sender can compute it too. `DecodingModel` adds that computation
+to the model: each copy also carries the full value, so an invariant can describe single copies. A copy is a message to
+one destination. A shape is the inferred type of a value, and a cell is one SMT function of it.
+
+For example, a copy may carry only the changed entries of a vector clock, and `receive` compute:
+
+    clock = merge(state.last_from[sender], packet.control)  # which it stores as the new last_from[sender]
+
+1. `_find_decoders` finds that expression, the `Decoder`, among those that `receive` evaluates.
+2. `DecodingModel` lets the sender evaluate it too, and attach the result to the copy as *ghost data*: data for the
+   proof, on which no step of the model depends.
+3. `_DecodingInterpreter` translates the wrapped model, and reads that result where `receive` has the expression.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from precede.models import Message, Model, Packet, Signal, Step, Steps
+from ...smt import terms as smt
+from ...smt.evaluation import Interpretation, Tables
+from ...smt.solver import is_valid
+from ...smt.terms import RANK, Term
+from .. import values as sym
+from ..encoding import shapes
+from ..encoding.cells import to_cells
+from ..encoding.concrete import ValueReader, integers_in, tabulate
+from ..encoding.shape_inference import infer_shape
+from ..encoding.shapes import Entries, Fields, Shape, Vector
+from ..errors import Unsupported, source_location
+from ..extension import Extension, Proceed
+from ..values import Value
+from ..values.preconditions import mutable_depth
+from .handlers import Handler, SymbolicProtocol
+from .methods import Translated, translate_method
+from .model_interface import CONTROL, ME, NUMBER, SENDER, STATE
+from .protocol import translate_protocol
+
+
+def _ignore_obligation(condition: Term, text: str) -> None:
+    """Discard an obligation. `receive` computes the same value, and its own obligations cover it."""
+
+
+@dataclass(frozen=True, eq=False)
+class Decoder:
+    """Field number `index` of the state has a value for each sender; it has this `path` and `shape`.
+
+    `receive` replaces the sender's value by `value`, which the expression `node` computes from the old one and from
+    the copy's control information alone. No other step changes the field.
+    """
+
+    index: int
+    path: str
+    shape: Vector
+    control: Shape
+    node: ast.expr
+    value: Value
+
+    def decode_symbolically(self, before: Value, packet: sym.SymTuple) -> Value:
+        """Compute the new value from a symbolic old value and a symbolic copy."""
+        sender, to, message, control = packet.items
+        names = {SENDER: smt.process_of(sender), ME: smt.process_of(to), NUMBER: sym.field_of(message, "number")}
+        # `value` speaks of the field and of the control information. Define their functions by the given values.
+        given = (self.shape, sym.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
+        definitions = {
+            cell.symbol: cell.value
+            for shape, value, path in given
+            for cell in to_cells(shape, value, path, _ignore_obligation)
+        }
+        return sym.map_terms(sym.substitute(self.value, names), lambda term: smt.expand(term, definitions))
+
+
+@lru_cache(maxsize=4)
+def _definitions(decoder: Decoder) -> smt.Definitions:
+    """Return the decoded value as definitions of functions whose names begin with "new"."""
+    return {c.symbol: c.value for c in to_cells(decoder.shape.item, decoder.value, "new", _ignore_obligation)}
+
+
+@lru_cache(maxsize=1 << 14)
+def _decode(decoder: Decoder, before: Any, packet: Packet, processes: int) -> Any:
+    """Evaluate the decoder's formulas on concrete Python values: the old value `before`, and a copy."""
+    tables: Tables = {}
+    tabulate(decoder.shape.item, before, decoder.path, tables, ((packet.sender, smt.PROCESS),))
+    tabulate(decoder.control, packet.control, CONTROL, tables)
+    names = {SENDER: packet.sender, ME: packet.to, NUMBER: packet.message.number}
+    interpretation = Interpretation(processes, sorted(integers_in((0, before, packet))), tables, names)
+    return ValueReader(_definitions(decoder), interpretation).read(decoder.shape.item, "new")
+
+
+class ExtendedState(NamedTuple):
+    """The model's state and, for each receiver, the value that it will decode from the last copy to it."""
+
+    state: Any
+    rebuilt_by: tuple[Any, ...]
+
+
+class ExtendedControl(NamedTuple):
+    """The control information as it is sent, and the value that the receiver decodes from it."""
+
+    sent: Any
+    rebuilt: Any
+
+
+def _alternatives(steps: Any) -> Iterator[Step]:
+    """Yield the steps in the result of a method: None, one Step, or several."""
+    if steps is not None:
+        yield from _as_steps(steps)
+
+
+def _as_steps(steps: Any) -> Any:
+    """Wrap a single Step in a tuple. It is a function of its own so that `_ReadDecoded` can replace it."""
+    return (steps,) if isinstance(steps, Step) else steps
+
+
+@dataclass(frozen=True)
+class DecodingModel(Model):
+    """A wrapper that takes exactly the steps of `inner`. The data that it adds to states and copies is ghost data."""
+
+    direct = False
+
+    inner: Model
+    decoder: Decoder
+    index: int
+
+    def decode(self, before: Any, packet: Packet, processes: int) -> Any:
+        """Return the value that the receiver decodes from a copy."""
+        return _decode(self.decoder, before, packet, processes)
+
+    def start(self, me: int, processes: int) -> ExtendedState:
+        """Return the inner state, with each receiver's initial value for this process."""
+        states: Any = [self.inner.start(d, processes) for d in range(1, processes + 1)]
+        return ExtendedState(self.inner.start(me, processes), tuple(state[self.index][me - 1] for state in states))
+
+    def send(self, state: ExtendedState, message: Message) -> Steps:
+        """Send as `inner` does, and add the decoded value to each copy."""
+        steps = _alternatives(self.inner.send(state.state, message))
+        return [self._add_decoded_values(step, state.rebuilt_by) for step in steps]
+
+    def _add_decoded_values(self, step: Any, old: tuple[Any, ...]) -> Step:
+        new = {p.to: self.decode(old[p.to - 1], p, len(old)) for p in step.packets}
+        packets = tuple(p._replace(control=ExtendedControl(p.control, new[p.to])) for p in step.packets)
+        rebuilt_by = tuple(new.get(d, x) for d, x in enumerate(old, 1))
+        return Step(ExtendedState(step.state, rebuilt_by), packets, step.delivered)
+
+    def _wrap_steps(self, state: ExtendedState, steps: Steps) -> Steps:
+        return [step._replace(state=state._replace(state=step.state)) for step in _alternatives(steps)]
+
+    def receive(self, state: ExtendedState, packet: Packet) -> Steps:
+        """Pass the copy to `inner` as it was originally sent."""
+        return self._wrap_steps(state, self.inner.receive(state.state, packet._replace(control=packet.control.sent)))
+
+    def signal(self, state: ExtendedState, signal: Signal) -> Steps:
+        """Pass the signal to `inner`."""
+        return self._wrap_steps(state, self.inner.signal(state.state, signal))
+
+    def internal(self, state: ExtendedState) -> Steps:
+        """Take the internal steps of `inner`."""
+        return self._wrap_steps(state, self.inner.internal(state.state))
+
+
+class _Replacement(NamedTuple):
+    """If the expression `node` of `receive` has the value `decoded`, the value `rebuilt` on the copy stands for it."""
+
+    node: ast.expr
+    decoded: Value
+    rebuilt: Value
+
+
+class _ReadDecoded(Extension):
+    """Reads the decoded value from the copy where `receive` would compute it. Python still computes it, so each
+    comparison of the formulas with Python tests that the two are equal."""
+
+    _replaced: _Replacement | None = None
+
+    def on_call(self, proceed: Proceed[Value], function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        if function is _as_steps:
+            args = [self.evaluator.unwrap(args[0])]
+            return sym.tuple_of(*args) if sym.is_a(args[0], Step) else args[0]
+        if function is DecodingModel.decode:
+            model, before, packet, *_ = args
+            return model.decoder.decode_symbolically(before, packet)
+        if function is DecodingModel.receive:
+            model, state, packet = args
+            *head, control = packet.items
+            inner_state, _ = state.items  # an ExtendedState
+            before = inner_state.items[model.index].at(SENDER)
+            sent, rebuilt = control.items  # an ExtendedControl
+            decoded = model.decoder.decode_symbolically(before, sym.tuple_of(*head, sent))
+            self._replaced = _Replacement(model.decoder.node, decoded, rebuilt)
+        return proceed(function, args, keywords)
+
+    def on_evaluate(self, proceed: Proceed[Value], node: ast.expr) -> Value:
+        found = proceed(node)
+        if self._replaced and node is self._replaced.node and is_valid(sym.equal(found, self._replaced.decoded)):
+            return self._replaced.rebuilt
+        return found
+
+
+def add_decoded_values(
+    model: Model, protocol: SymbolicProtocol, load: str, channel: str
+) -> tuple[DecodingModel, SymbolicProtocol] | None:
+    """Return the wrapped model with its formulas; None unless the model decodes copies that arrive in order."""
+    # Over FIFO channels, `receive` gets the copies in order only if it never leaves one waiting.
+    in_order = channel == "fifo-delivery" or (channel == "fifo" and is_valid(protocol.handler("receive").enabled))
+    sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
+    # `send` must transmit only copies of the new message, and the other methods only signals.
+    sends_at_once = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
+    values = sym.tuple_of(*(shapes.arbitrary_value(x, STATE) for x in (protocol.state, protocol.control)))
+    if mutable_depth(values) or not (in_order and sends_at_once and any(_per_sender_fields(protocol))):
+        return None
+    try:
+        for decoder in _find_decoders(model, load):
+            extended = DecodingModel(model, decoder, decoder.index)
+            found = translate_protocol(extended, load, lambda *method: translate_method(*method, _ReadDecoded()))
+            for handler in found.handlers:
+                handler.location = source_location(getattr(model, handler.name))
+            return extended, found
+    except Unsupported:
+        return None
+    return None
+
+
+def _per_sender_fields(protocol: SymbolicProtocol) -> Iterator[tuple[int, str, Vector]]:
+    """Yield the state fields that have a collection for each process and that only `receive` changes."""
+    others = [move for h in protocol.handlers if h.name not in ("start", "receive") for move in h.moves]
+    is_tuple = isinstance(protocol.state, Fields) and sym.is_sequence(shapes.arbitrary_value(protocol.state, STATE))
+    for index, (path, shape) in enumerate(protocol.state.with_paths(STATE) if is_tuple else ()):
+        if isinstance(shape, Vector) and isinstance(shape.item, Vector | Entries):
+            cells = [c for move in others for c in move.cells if _is_under(c.symbol, path)]
+            if all(is_valid(smt.implies(c.present, smt.eq(c.value, c.symbol(*c.symbol.axes)))) for c in cells):
+                yield index, path, shape
+
+
+def _is_under(symbol: smt.Symbol, path: str) -> bool:
+    """Return whether the function encodes the value at this path, or a part of it."""
+    return f"{symbol.name}.".startswith(f"{path}.")
+
+
+class _RecordValues(Extension):
+    """Collects in `seen` the tuple or frozenset that each expression evaluates to."""
+
+    def __init__(self) -> None:
+        self.seen: dict[ast.expr, sym.SymCollection] = {}
+
+    def on_evaluate(self, proceed: Proceed[Value], node: ast.expr) -> Value:
+        """Evaluate an expression, and record its value."""
+        found = proceed(node)
+        is_storable = isinstance(found, sym.SymCollection) and found.kind in (tuple, frozenset)
+        if is_storable and not isinstance(node, ast.Name):
+            self.seen.setdefault(node, found)
+        return found
+
+
+def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
+    """Yield a Decoder for each expression of `receive` that is provably stored as the sender's item of a field."""
+    computed: dict[ast.expr, sym.SymCollection] = {}
+
+    def translate_and_record(model: Model, handler: Handler, protocol: SymbolicProtocol) -> Translated:
+        recorder = _RecordValues()
+        translated = translate_method(model, handler, protocol, recorder)
+        if handler.name == "receive":
+            computed.update(recorder.seen)
+        return translated
+
+    protocol = translate_protocol(model, load, translate_and_record)
+    for index, path, shape in _per_sender_fields(protocol):
+        old, p = shapes.arbitrary_value(shape, path), smt.fresh(smt.PROCESS)
+        for node, value in computed.items():
+            if _is_decoded(value, path, shape):
+                # Each move must store the value as the sender's item, and keep those of the other processes p.
+                new = sym.merge(smt.eq(p, SENDER), value, old.at(p))
+                moves, from_self = protocol.handler("receive").moves, smt.eq(SENDER, ME)
+                stores = ((move.guard, sym.equal(move.state.items[index].at(p), new)) for move in moves)
+                if all(is_valid(smt.implies(guard, smt.or_(from_self, is_stored))) for guard, is_stored in stores):
+                    yield Decoder(index, path, shape, protocol.control, node, value)
+
+
+def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
+    """Return whether the value fits the field, and depends only on the sender's old value and the copy."""
+    try:
+        if infer_shape(value) != shape.item:
+            return False
+        cells = list(to_cells(shape.item, value, "new", _ignore_obligation))
+    except Unsupported:
+        return False
+    symbols = frozenset().union(*(term.symbols for term in sym.terms_of(value)))
+    from_state, from_copy = ({s for s in symbols if _is_under(s, holder)} for holder in (path, CONTROL))
+    return (
+        bool(from_state and from_copy)
+        and symbols <= from_state | from_copy | {RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data}
+        and all(cell.value.free.keys() <= {ME, SENDER, NUMBER, *cell.symbol.axes} for cell in cells)
+        and all(read.args[0] is SENDER for cell in cells for read in smt.find_applications(cell.value, from_state))
+    )

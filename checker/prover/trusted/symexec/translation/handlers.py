@@ -1,0 +1,173 @@
+"""The result of translating a model with buffers, relays or signals: its methods as guarded steps.
+
+    SymbolicProtocol    the model, with the types of its state and its packets
+      Handler           one method, such as `receive`, or one of its loops
+        Move            one Step that the method can return: a guard, the new state, and the deliveries
+          Transmission  packets that the step sends
+
+A *copy* is a message on its way to one destination, and a *signal* is a control message. A *shape* is the inferred type
+of a stored value, and a *cell* defines one SMT function of it (see `encoding`). A `Branch` is a comprehension
+`item for bound if test`. An *obligation* is a side condition, such as "the dict has the key", that the proof must show.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from precede.models import Message
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..context import Translation
+from ..encoding import shapes
+from ..encoding.cells import Cell
+from ..encoding.shape_inference import infer_shape, join_shapes
+from ..encoding.shapes import Fields, Fixed, Shape
+from ..errors import Unsupported
+from ..state import Obligation
+from ..values import Branch, Value
+from ..values.heap import Sharing
+from ..values.item_order import HeadChoice
+from .model_interface import ME
+
+ITERATION = "a turn of the loop"
+"""The name of a handler whose moves are single iterations of a loop."""
+
+
+class Transmission(NamedTuple):
+    """One packet for each assignment to the variables of `branch` that satisfies its test; `cells` are its metadata.
+
+    It is a copy of message `number` of `origin`, or else a signal; `kind` then indexes `SymbolicProtocol.signals`.
+    """
+
+    branch: Branch
+    to: Term
+    cells: list[Cell]
+    number: Term = smt.ZERO
+    origin: Term = ME
+    kind: int | None = None
+
+
+@dataclass
+class Move:
+    """One Step that a method returns, for each assignment to the `bound` variables that satisfies the `guard`.
+
+    `cells` are the new `state` as functions. The items of `deliveries` are pairs (sender, number).
+    """
+
+    bound: tuple[Term, ...]
+    guard: Term
+    state: Value
+    packets: Value = sym.tuple_of()  # noqa: RUF009 (immutable)
+    delivered: Value = sym.tuple_of()  # noqa: RUF009
+    cells: list[Cell] = field(default_factory=list)
+    transmissions: list[Transmission] = field(default_factory=list)
+    deliveries: list[Branch] = field(default_factory=list)
+    next_loop: Handler | None = None
+    """The loop with which the same call of the method continues (see `buffer_loops`)."""
+
+
+@dataclass(eq=False)
+class Handler:
+    """One translated method; `signal` has one for each `kind`. It is exact provided that the `obligations` hold."""
+
+    name: str
+    kind: int | None
+    location: tuple[str, int]
+    moves: list[Move] = field(default_factory=list)
+    choices: list[HeadChoice] = field(default_factory=list)
+    obligations: list[Obligation] = field(default_factory=list)
+
+    @property
+    def line(self) -> int:
+        """The line at which the method or the loop begins."""
+        _, line = self.location
+        return line
+
+    @property
+    def enabled(self) -> Term:
+        """The formula "the method returns a step"."""
+        return smt.or_(*(smt.exists(move.bound, move.guard) for move in self.moves))
+
+
+class Traffic(NamedTuple):
+    """How messages travel, beyond one packet for each destination. The prover finds that out from random runs."""
+
+    second_copies: bool = False
+    """Whether a message may go to one process in several packets, and be passed on by any step."""
+    batches: bool = False
+    """Whether `receive` also delivers messages from the control information. This implies `second_copies`."""
+
+
+SINGLE_COPIES = Traffic()
+MAX_SIGNAL_KINDS = 12
+"""Each kind gets a handler of its own, and a signal that wraps the one received would make ever new kinds."""
+
+
+@dataclass
+class SymbolicProtocol:
+    """A translated model, with the shapes of its state, of the control information, and of each kind of signal.
+
+    Signals are of one kind if they have the same strings and the same layout, as ("ack", 1) and ("ack", 2) do.
+    """
+
+    state: Any = None
+    control: Any = None
+    signals: list[Shape] = field(default_factory=list)
+    handlers: list[Handler] = field(default_factory=list)
+    relays: bool = False
+    """Whether `receive` passes messages on. A copy may then go to a process that is no destination."""
+    traffic: Traffic = SINGLE_COPIES
+    is_stepwise: bool = False
+    """Whether loop iterations are separate steps, as `translate_with_loops` makes them."""
+    sharing: Sharing = field(default_factory=Sharing)
+    written_slots: dict[tuple[str, int], set[str]] = field(default_factory=dict)
+    """For the loop at each location, the slots (see `heap`) that it is known to change."""
+    load: str = "multicast"
+    """To whom a message may be addressed: "unicast", "multicast" or "broadcast"."""
+    translation: Translation = field(default_factory=Translation, compare=False, repr=False)
+
+    def summary(self) -> object:
+        """Return all that the translation of a method depends on."""
+        return self.state, self.control, list(self.signals), self.relays, self.sharing
+
+    def handler(self, name: str, kind: int | None = None) -> Handler:
+        """Return the handler of a method."""
+        return next(one for one in self.handlers if (one.name, one.kind) == (name, kind))
+
+    @property
+    def loops(self) -> list[Handler]:
+        """The handlers whose moves are single iterations of a loop."""
+        return [one for one in self.handlers if one.name == ITERATION]
+
+    def register_signal(self, control: Value) -> int:
+        """Return the kind of a signal. Add a new kind, or widen the shape of a known one, as needed."""
+        shape = infer_shape(control)
+        for kind, known in enumerate(self.signals):
+            with suppress(Unsupported):
+                if not shapes.has_queue(joined := join_shapes(known, shape)) and not shapes.has_optional(joined):
+                    self.signals[kind] = joined
+                    return kind
+        if shapes.has_queue(shape):
+            raise Unsupported("a signal carries a list of varying length", "send a set, or one signal for each item")
+        if shapes.has_optional(shape):
+            raise Unsupported("a string in a signal varies", "create each kind of signal in its own branch of an `if`")
+        if len(self.signals) == MAX_SIGNAL_KINDS:
+            raise Unsupported(f"signals have more than {MAX_SIGNAL_KINDS} layouts", "do not put a signal into another")
+        self.signals.append(shape)
+        return len(self.signals) - 1
+
+
+def format_shape(shape: Shape, numbers: Iterator[str]) -> str:
+    """Format a kind of signal, such as ("ack", t), with these names for its numbers."""
+    if isinstance(shape, Fields):
+        parts = [format_shape(part, numbers) for part in shape.parts]
+        while parts[-2:] == ["...", "..."]:
+            parts.pop()
+        return ".".join(parts[:2]) if shape.kind is Message else f"({', '.join(parts)})"
+    if isinstance(shape, shapes.Scalar) and shape.is_key:
+        return next(numbers)
+    return repr(shape.value) if isinstance(shape, Fixed) else "..."

@@ -1,0 +1,226 @@
+"""Executes one method of a model with buffers, relays or signals, on an arbitrary state and an arbitrary input.
+
+    def receive(self, state, packet):       one Move, with
+        if packet.control > state.last:         the guard    not control > state.last
+            return None                         the state    state.last + 1
+        return Step(State(state.last + 1), (), (packet.message,))
+
+Each Step that the method can return becomes a `Move` of its `Handler` (see `handlers`). The process ME takes the step,
+and the packet that it receives has message NUMBER of SENDER. A *signal* is a control message, and a *shape* is the
+inferred type of a stored value.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
+
+from precede.models import Message, Model, Packet, Signal, Step
+from ...smt import terms as smt
+from ...smt.terms import DEST, RANK, Term
+from .. import values as sym
+from ..encoding import shapes
+from ..encoding.shape_inference import STORABLE_ADVICE, infer_shape, infer_state_shape, join_shapes
+from ..errors import Unsupported, source_location
+from ..evaluator import Evaluator
+from ..extension import Extension, Proceed
+from ..operations.iteration import iterate
+from ..syntax.control_flow import Flow
+from ..values import Branch, SymCollection, SymTuple, Value
+from ..values.heap import map_parts
+from ..values.item_order import HeadChoices
+from ..values.preconditions import are_confusable
+from .bookkeeping import require_tracked, untrack_initial, untrack_stored
+from .handlers import Handler, Move, SymbolicProtocol
+from .model_interface import (
+    CONTROL,
+    FROM,
+    ME,
+    NUMBER,
+    PROCESS_CONSTANTS,
+    SENDER,
+    SIGNAL,
+    STATE,
+    overrides,
+    step_sequences,
+    symbolic_message,
+    symbolic_packet,
+    track_inputs,
+    widen_sharing,
+)
+
+KEY_IS_NUMBER = "the key of a buffered message is its sender and its number"
+
+
+class ModelMethod(Extension):
+    """What holds in each method of a protocol, given its `load`: "unicast", "multicast" or "broadcast"."""
+
+    def __init__(self, load: str) -> None:
+        self.load = load
+
+    def on_length(self, proceed: Proceed[Value], value: Value, /) -> Value:
+        """Evaluate `len`. Under unicast, the new message has exactly one destination."""
+        if self.load == "unicast" and isinstance(value, SymCollection) and len(value.branches) == 1:
+            bound, test, item, _ = value.branches[0]
+            # This is the set of destinations as `symbolic_message` builds it.
+            if test.data == DEST and test.args[1:] == (NUMBER, *bound) and item is RANK(*bound):
+                return smt.ONE
+        return proceed(value)
+
+    def on_set_item(self, proceed: Proceed[None], owner: Value, key: Value, value: Value) -> None:
+        """Execute `owner[key] = value`.
+
+        Under broadcast, a buffer whose key is (sender, sequence number) almost always has the message's own number
+        there. The formulas then use that number, which lets the invariant name the entry, and the proof confirms it.
+        """
+        if self.load == "broadcast" and sym.is_a(owner, dict) and _is_sequence_key(key, value):
+            sender, number = key.items
+            self.evaluator.require(smt.eq(number, NUMBER), KEY_IS_NUMBER)
+            key = SymTuple(key.kind, (sender, NUMBER))
+        proceed(owner, key, value)
+
+    def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
+        """Execute one statement. An assignment may contain `:=` in the parts that always run."""
+        self.evaluator.scope.test_path = self.evaluator.path if isinstance(node, ast.Assign) else None
+        return proceed(node)
+
+
+def execute_method(
+    evaluator: Evaluator, model: Model, handler: Handler, protocol: SymbolicProtocol, path: str = STATE
+) -> Iterator[Move]:
+    """Execute a method on an arbitrary state, whose functions are named by `path`, and yield its moves."""
+    method = evaluator.attribute(model, handler.name)
+    if handler.name == "start":
+        evaluator.choices = None
+        state = untrack_initial(evaluator.translation, evaluator.call(method, [RANK(ME), smt.PROCESS_COUNT], {}), STATE)
+        yield Move((), smt.TRUE, state)
+        protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **{STATE: state})
+        return
+    arguments = [shapes.arbitrary_value(protocol.state, path)]
+    if handler.kind is not None:
+        if not overrides(model, SIGNAL):
+            error = Unsupported("the model transmits signals and takes none", "define `signal`")
+            raise error.at(source_location(model.receive))
+        control = with_original_messages(shapes.arbitrary_value(protocol.signals[handler.kind], SIGNAL))
+        arguments.append(SymTuple(Signal, (RANK(FROM), RANK(ME), control)))
+    elif handler.name == "receive" and protocol.relays:
+        _, to, message, control = symbolic_packet(protocol.control, ME).items
+        arguments.append(SymTuple(Packet, (RANK(FROM), to, message, control)))
+    elif handler.name != "internal":
+        arguments.append(
+            symbolic_message(ME, NUMBER) if handler.name == "send" else symbolic_packet(protocol.control, ME)
+        )
+    has_result, result = sym.split_optional(
+        evaluator.call(method, track_inputs(evaluator, arguments, protocol.sharing), {})
+    )
+    with evaluator.assuming(has_result):
+        steps = sym.tuple_of()
+        if result is not None:
+            steps = sym.tuple_of(result) if sym.is_a(result, Step) else iterate(evaluator, result)
+    for bound, test, step, _ in sym.branches(steps):
+        with evaluator.assuming(smt.and_(has_result, test)):
+            if not sym.is_a(step := evaluator.unwrap(step), Step):
+                what = f"the method gives {sym.describe(step)}"
+                raise Unsupported(what, "return a Step, or None while it has to wait")
+            state, *effects = step.items
+            state = untrack_stored(evaluator.translation, state, protocol.state)
+            packets, delivered, depends_on, _ = map(evaluator.unwrap, map(require_tracked, effects))
+        if depends_on is not None:
+            raise Unsupported("the step has depends_on, and the order is not semantic", "leave it out")
+        packets, delivered = step_sequences(packets, delivered)
+        with evaluator.assuming(smt.and_(has_result, test)):
+            packets = map_parts(packets, partial(_unwrap_signal, evaluator))
+        yield Move(bound, smt.and_(has_result, test), state, packets, delivered)
+        protocol.sharing = widen_sharing(protocol.sharing, smt.and_(has_result, test), **{STATE: state})
+        for one in (b.item for b in sym.branches(packets) if sym.is_a(b.item, Packet, Signal)):
+            control = {CONTROL if one.kind is Packet else SIGNAL: sym.field_of(one, "control")}
+            protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **control)
+
+
+def _unwrap_signal(evaluator: Evaluator, packet: Value, _name: str, branch: Branch | None) -> Value:
+    """Require that no part of a signal is None here, if it may be elsewhere: each kind of signal has one layout."""
+
+    def unwrap(part: Value, *_: Any) -> Value:
+        return map_parts(part, unwrap) if isinstance(part := evaluator.unwrap(part), SymTuple) else part
+
+    with evaluator.assuming(branch.test if branch else smt.TRUE):
+        return unwrap(packet) if sym.is_a(packet, Signal) else packet
+
+
+def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
+    """Widen the protocol's shapes to cover everything that these moves store and transmit."""
+    for move in moves:
+        protocol.state = join_shapes(protocol.state, infer_state_shape(move.state, PROCESS_CONSTANTS))
+        for one in (branch.item for branch in sym.branches(move.packets)):
+            if sym.is_a(one, Signal):
+                protocol.register_signal(sym.field_of(one, "control"))
+            elif sym.is_a(one, Packet):
+                _, _, message, control = one.items
+                protocol.relays |= sym.is_a(message, Message) and sym.field_of(message, "sender") is RANK(SENDER)
+                protocol.control = join_shapes(protocol.control, infer_shape(control))
+            else:
+                raise Unsupported(f"the step transmits {sym.describe(one)}", "transmit Packets and Signals")
+    if shapes.has_queue(protocol.control) and not protocol.traffic.second_copies:
+        raise Unsupported("a copy carries a tuple of varying length", STORABLE_ADVICE)
+
+
+def _is_sequence_key(key: Value, value: Value) -> bool:
+    """Return whether the key is the sender and a number from the received copy, whose message the value holds."""
+    if not sym.is_sequence(key) or len(key.items) != 2 or not all(isinstance(x, Term) for x in key.items):
+        return False
+    sender, number = key.items
+    is_from_copy = number.sort == smt.INT and any(symbol.name.startswith(CONTROL) for symbol in number.symbols)
+    has_message = any(one.items[:2] == (RANK(SENDER), NUMBER) for one in messages_in(value))
+    return is_from_copy and has_message and getattr(smt.as_process(sender), "process", None) is SENDER
+
+
+def _as_process(value: Value, role: str) -> Term:
+    found = smt.as_process(value) if isinstance(value, Term) else None
+    if found is None or found.offset:
+        raise Unsupported(f"{role} is a computed number", "take it from a message, a packet or a loop over all")
+    return found.process
+
+
+def message_id(value: Value) -> tuple[Term, Term]:
+    """Return the sender and the number of a symbolic Message. Raises Unsupported for any other value."""
+    if not sym.is_a(value, Message) or are_confusable(value, symbolic_message(ME, NUMBER)):
+        what = f"{sym.describe(value)} stands in the place of a message"
+        raise Unsupported(what, "pass the Message on as it was given")
+    sender, number, _ = value.items
+    return _as_process(sender, "the sender of a message"), sym.to_int(number)
+
+
+def with_original_messages(value: Value) -> Value:
+    """Return the value in which each Message outside collections has the destinations with which it was sent."""
+    if sym.is_a(value, Message):
+        return symbolic_message(*message_id(value))
+    return map_parts(value, lambda part, *_: with_original_messages(part)) if isinstance(value, SymTuple) else value
+
+
+def messages_in(value: Value) -> list[Value]:
+    """Return the Messages in a value, outside collections."""
+    if sym.is_a(value, Message):
+        return [value]
+    return [one for part in value.items for one in messages_in(part)] if isinstance(value, SymTuple) else []
+
+
+Translated = list[tuple[Handler, Evaluator]]
+"""The handlers that a method has become, each with the evaluator that has its proof obligations."""
+MethodTranslator = Callable[[Model, Handler, SymbolicProtocol], Translated]
+"""Computes the moves of a handler from the model's method. It may put parts of them into further handlers."""
+
+
+def create_evaluator(protocol: SymbolicProtocol, location: tuple[str, int], *extensions: Extension) -> Evaluator:
+    """Return an evaluator for one method of the protocol. Earlier extensions get each operation first."""
+    evaluator = Evaluator(protocol.translation, [*extensions, ModelMethod(protocol.load)], location)
+    evaluator.choices = HeadChoices((ME, SENDER, NUMBER, FROM))
+    return evaluator
+
+
+def translate_method(model: Model, handler: Handler, protocol: SymbolicProtocol, *extensions: Extension) -> Translated:
+    """Compute the handler's moves, with each call of its method as a single step. This is a `MethodTranslator`."""
+    evaluator = create_evaluator(protocol, handler.location, *extensions)
+    handler.moves = list(execute_method(evaluator, model, handler, protocol))
+    return [(handler, evaluator)]

@@ -1,0 +1,161 @@
+"""Translates a model under the assumption that it is *prompt*, which gives simpler formulas. The proof then checks it.
+
+In a prompt model, `send` transmits its message at once, and `receive` either delivers the packet that it gets or leaves
+it in the network. No process receives its own message, so `if message.sender == me:` is dead code. The process ME takes
+the step; it receives message NUMBER of SENDER, transmitted by FROM.
+
+`translate_prompt` tries three ways in turn, until one fits the model:
+
+1. A call of a method is one step, apart from its recursive calls. So a `while` loop may run at most once.
+2. Each iteration of a loop is a further step (see `loops.buffer_loops`).
+3. As 2, but the step of `receive` includes the first iteration, which delivers the new packet.
+"""
+
+from __future__ import annotations
+
+import ast
+from contextlib import suppress
+
+from precede.models import Model, Packet
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import DEST, Term
+from .. import values as sym
+from ..errors import Unsupported, UnsupportedWhile
+from ..extension import Extension, Proceed
+from ..introspection.names import has_jump
+from ..loops.buffer_loops import translate_stepwise, translate_with_loops
+from ..loops.paths import ExecutionPath
+from ..loops.recursion import RecursiveCalls
+from ..syntax.control_flow import FALLS_THROUGH, ONE_ITERATION, Flow, evaluate_condition
+from ..values import Value
+from .handlers import Handler, SymbolicProtocol
+from .methods import Translated, translate_method
+from .model_interface import FROM, ME, NUMBER, SENDER
+from .protocol import translate_protocol
+
+FROM_OTHER_PROCESS = "the signal comes from another process"
+ONLY_PACKET_READY = "when a copy is received, no stored entry is ready beside it"
+_KNOWN_COMPARISONS = {
+    smt.eq(SENDER, ME): smt.FALSE, smt.eq(ME, SENDER): smt.FALSE,
+    DEST(ME, NUMBER, ME): smt.FALSE, DEST(SENDER, NUMBER, ME): smt.TRUE,
+}  # fmt: skip
+
+
+class _NoSelfSends(Extension):
+    """Assumes that packets come from other processes, and that none is to be relayed."""
+
+    def __init__(self, path: ExecutionPath | None = None) -> None:
+        self._path = path
+        """The current path, if the method is executed path by path."""
+
+    def on_compare(self, proceed: Proceed[Term], op: type[ast.cmpop], a: Value, b: Value) -> Term:
+        """Evaluate `a op b`, using the knowledge that packets come from other processes."""
+        if (found := proceed(op, a, b)) in (smt.eq(FROM, ME), smt.eq(ME, FROM)):
+            self.evaluator.require(smt.not_(found), FROM_OTHER_PROCESS)
+            return smt.FALSE
+        return _KNOWN_COMPARISONS.get(found, found)
+
+    def on_evaluate(self, proceed: Proceed[Value], node: ast.expr) -> Value:
+        """Evaluate an expression, and unwrap a value that cannot be None here, so that a signal can carry it."""
+        found = proceed(node)
+        guard = self._path.guard if self._path else smt.TRUE
+        not_none = isinstance(found, sym.Maybe) and is_valid(
+            smt.implies(smt.and_(guard, self.evaluator.path), found.test)
+        )
+        return found.value if not_none else found
+
+
+class _FirstIteration(Extension):
+    """Executes a `receive` that buffers its packet and then loops; the first iteration is part of the same step."""
+
+    def __init__(self, path: ExecutionPath) -> None:
+        self._path = path
+        self._in_first_iteration = False
+        self._packet: Value = None
+
+    def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
+        if isinstance(node, ast.While) and self._path.forks_here() and not node.orelse and not has_jump(node.body):
+            self._in_first_iteration = True
+            flow, self._in_first_iteration = (
+                self.evaluator.execute_if(evaluate_condition(self.evaluator, node.test), node.body, []),
+                False,
+            )
+            if flow != FALLS_THROUGH:
+                raise Unsupported("the loop returns", "return after it")
+        return proceed(node)
+
+    def on_call(self, proceed: Proceed[Value], function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate a call, and remember the first Packet among the arguments: the one that `receive` gets."""
+        self._packet = self._packet or next((x for x in args if sym.is_a(x, Packet)), None)
+        return proceed(function, args, keywords)
+
+    def _chooses_new_packet(self, items: Value) -> bool:
+        """Return whether the first iteration chooses among packets; if so, require that only the new one is there."""
+        if not self._in_first_iteration or not all(sym.is_a(b.item, Packet) for b in sym.branches(items)):
+            return False
+        self.evaluator.require(
+            smt.and_(sym.to_bool(items), sym.subset(items, sym.tuple_of(self._packet))), ONLY_PACKET_READY
+        )
+        return True
+
+    def on_head(self, proceed: Proceed[Value], items: Value, alone: bool = False) -> Value:
+        return self._packet if not alone and self._chooses_new_packet(items) else proceed(items, alone)
+
+    def on_best_item(self, proceed: Proceed[Value], op: str, items: Value, key: Value) -> Value:
+        if not self._chooses_new_packet(items):
+            return proceed(op, items, key)
+        if key is not None:
+            self.evaluator.call(key, [self._packet], {})  # it must raise no error
+        return self._packet
+
+
+def _translate_as_one_step(model: Model, handler: Handler, protocol: SymbolicProtocol) -> Translated:
+    """Translate a method as one step, except for its recursive calls."""
+    recursion = RecursiveCalls(protocol)
+    translate_method(model, handler, protocol, _NoSelfSends(), recursion)
+    return recursion.split(handler)
+
+
+def _translate_by_iterations(model: Model, handler: Handler, protocol: SymbolicProtocol) -> Translated:
+    """Make each loop iteration a step of its own."""
+    return translate_stepwise(model, handler, protocol, lambda path: [_NoSelfSends(path)])
+
+
+def _translate_with_first_iteration(model: Model, handler: Handler, protocol: SymbolicProtocol) -> Translated:
+    """Make each loop iteration a step of its own, except the first one in `receive`."""
+    if handler.name != "receive":
+        return _translate_by_iterations(model, handler, protocol)
+    return translate_stepwise(model, handler, protocol, lambda path: [_FirstIteration(path), _NoSelfSends(path)])
+
+
+def translate_prompt(model: Model, load: str) -> SymbolicProtocol:
+    """Translate a prompt protocol; each recursive call or `while` iteration is a step. Raises Unsupported."""
+    try:
+        protocol = translate_protocol(model, load, _translate_as_one_step)
+    except UnsupportedWhile:  # the loop was the obstacle, so an error of the next attempt says more
+        return _translate_prompt_loops(model, load)
+    except Unsupported:
+        with suppress(Unsupported):
+            return _translate_prompt_loops(model, load)
+        raise
+    return _translate_prompt_loops(model, load) if _has_obligation(protocol, ONE_ITERATION) else protocol
+
+
+def simplify_without_self_sends(model: Model, load: str, protocol: SymbolicProtocol) -> SymbolicProtocol:
+    """Return the protocol for runs without messages to oneself. It is simpler if only those fill a buffer."""
+    if protocol.relays or not _has_obligation(protocol, ONE_ITERATION):
+        return protocol
+    simpler = translate_protocol(model, load, lambda *method: translate_method(*method, _NoSelfSends()))
+    return protocol if any(_has_obligation(simpler, text) for text in (ONE_ITERATION, FROM_OTHER_PROCESS)) else simpler
+
+
+def _has_obligation(protocol: SymbolicProtocol, text: str) -> bool:
+    return any(one.text == text for handler in protocol.handlers for one in handler.obligations)
+
+
+def _translate_prompt_loops(model: Model, load: str) -> SymbolicProtocol:
+    """Translate with one step per iteration. If `receive` then may deliver nothing, include its first iteration."""
+    protocol = translate_with_loops(model, load, _translate_by_iterations)
+    delivers = all(move.deliveries for move in protocol.handler("receive").moves)
+    return protocol if delivers else translate_with_loops(model, load, _translate_with_first_iteration)

@@ -1,0 +1,148 @@
+"""Translates a model with buffers, relays or signals (control messages) into formulas. `handlers` describes the result.
+
+`translate_protocol` executes each method on an arbitrary state and an arbitrary message, packet or signal. These need
+*shapes* (inferred types), which depend on what the methods store and transmit:
+
+    round 1    `start` stores buffer = set()             a set, whose entries are unknown
+               `receive` stores buffer | {packet}        a set of packets
+    round 2    the same shapes again                     done
+
+So it repeats the methods, and widens the shapes to cover their results, until nothing changes. Then it encodes the
+state, the packets and the deliveries of each step as *cells*: definitions of SMT functions. The rules that a Step must
+obey, such as "a packet has this process as its sender", become proof obligations.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import TYPE_CHECKING
+
+from precede.models import Model
+from ...smt import terms as smt
+from ...smt.terms import DEST, RANK
+from .. import values as sym
+from ..context import Translation
+from ..encoding import shapes
+from ..encoding.cells import to_cells
+from ..encoding.shape_inference import STORABLE_ADVICE
+from ..errors import Unsupported, first_with_others, locate_errors, source_location
+from ..operations.dicts import UNKNOWN_KEYS
+from ..operations.sequences import process_with_number
+from ..values import Branch
+from .bookkeeping import run_translation
+from .handlers import SINGLE_COPIES, Handler, SymbolicProtocol, Traffic, Transmission
+from .methods import MethodTranslator, message_id, messages_in, translate_method, widen_shapes, with_original_messages
+from .model_interface import CONTROL, MAX_WIDENINGS, ME, SIGNAL, STATE, require_supported_model, symbolic_message
+
+if TYPE_CHECKING:
+    from ..evaluator import Evaluator
+
+
+OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
+ONE_DELIVERY = "a step delivers at most one message"
+
+
+def translate_protocol(
+    model: Model, load: str, translate: MethodTranslator = translate_method, traffic: Traffic = SINGLE_COPIES
+) -> SymbolicProtocol:
+    """Translate a model into formulas. Raises Unsupported, with the file and line of the offending code.
+
+    `load` is "unicast", "multicast" or "broadcast". `translate` translates one method, with its loop strategies.
+    """
+    return run_translation(partial(_translate, model, load, translate, traffic))
+
+
+def _translate(
+    model: Model, load: str, translate: MethodTranslator, traffic: Traffic, translation: Translation
+) -> SymbolicProtocol:
+    """Execute the methods until the shapes are stable, and then encode their results as cells."""
+    require_supported_model(model)
+    protocol = SymbolicProtocol(relays=traffic.second_copies, traffic=traffic, load=load, translation=translation)
+    # An empty queue shows its shape only after some steps, and cannot be read until then. So only the errors of the
+    # last round count.
+    for _ in range(MAX_WIDENINGS):
+        before, translated, errors = protocol.summary(), [], []
+        for name, kind in _methods_to_translate(protocol):
+            handler = Handler(name, kind, source_location(getattr(model, name)))
+            try:
+                with locate_errors(handler.location):
+                    for part, evaluator in translate(model, handler, protocol):
+                        translated.append((part, evaluator))
+                        widen_shapes(protocol, part.moves)
+            except Unsupported as error:
+                if name == "start":
+                    raise
+                errors.append(error)
+        if before == protocol.summary():
+            break
+    else:
+        raise Unsupported("the state grows deeper with each step", STORABLE_ADVICE).at(handler.location)
+    if errors:
+        raise first_with_others(errors)
+    if protocol.control is None:
+        raise Unsupported("no step transmits a Packet", "send one").at(source_location(model.send))
+    for handler, evaluator in translated:
+        for move in handler.moves:
+            with locate_errors(handler.location), evaluator.assuming(move.guard):
+                if any(symbol.name.startswith(UNKNOWN_KEYS) for symbol in move.guard.symbols):
+                    what = "a test goes through the keys of a defaultdict, to which reading adds"
+                    raise Unsupported(what, "use a Counter, or send dict(...) of it")
+                move.cells = list(to_cells(protocol.state, move.state, STATE, evaluator.require))
+                move.transmissions = [
+                    _build_transmission(evaluator, protocol, one) for one in sym.branches(move.packets)
+                ]
+                move.deliveries = [_build_delivery(evaluator, one) for one in sym.branches(move.delivered)]
+                if not (traffic.batches and handler.name == "receive"):
+                    evaluator.require(smt.not_(sym.has_several(move.deliveries)), ONE_DELIVERY)
+        handler.obligations, handler.choices = (
+            evaluator.obligations,
+            list(evaluator.choices.made.values() if evaluator.choices else ()),
+        )
+        protocol.handlers.append(handler)
+    return protocol
+
+
+def _methods_to_translate(protocol: SymbolicProtocol) -> Iterator[tuple[str, int | None]]:
+    """Yield (method, kind of signal) for each method whose arguments have a known shape by now."""
+    yield from (("start", None), ("send", None))
+    if protocol.control is not None:
+        yield "receive", None
+    yield from ((SIGNAL, kind) for kind in range(len(protocol.signals)))
+    yield "internal", None
+
+
+def _build_transmission(evaluator: Evaluator, protocol: SymbolicProtocol, branch: Branch) -> Transmission:
+    """Convert one branch of a step's packets to a Transmission, and require that its packets are well formed."""
+    with evaluator.assuming(branch.test):
+        sender, to, *message = map(evaluator.unwrap, branch.item.items[:-1])
+        control, to = (
+            branch.item.items[-1],
+            process_with_number(evaluator, sym.to_int(to), "the receiver of a packet is a process"),
+        )
+        evaluator.require(sym.equal(sender, RANK(ME)), "a packet has this process as its sender")
+        if message:  # a Packet; a Signal has no such field
+            author, number = message_id(message[0])
+            origin = author if protocol.relays else ME
+            is_dest = smt.TRUE if protocol.relays else DEST(ME, number, to)
+            evaluator.require(smt.and_(sym.equal(message[0], symbolic_message(origin, number)), is_dest), OWN_COPIES)
+            if author in branch.bound:  # the obligation implies the equation, which spares Z3 a quantifier
+                branch = branch._replace(test=smt.and_(branch.test, smt.eq(author, origin)))
+            cells = list(to_cells(protocol.control, control, CONTROL, evaluator.require))
+            return Transmission(branch, to, cells, number, origin)
+        for one in messages_in(control):
+            evaluator.require(sym.equal(one, with_original_messages(one)), "a message in a signal is unchanged")
+        kind = protocol.register_signal(control)
+        cells = list(to_cells(protocol.signals[kind], control, SIGNAL, evaluator.require))
+        # The functions without arguments must be exactly the numbers that identify a signal. A set whose entries have
+        # no key would add one.
+        if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):
+            raise Unsupported("a signal has a set whose entries have no numbers", "use a tuple, or truth values")
+        return Transmission(branch, to, cells, kind=kind)
+
+
+def _build_delivery(evaluator: Evaluator, branch: Branch) -> Branch:
+    with evaluator.assuming(branch.test):
+        identity = message_id(item := evaluator.unwrap(branch.item))
+        evaluator.require(sym.equal(item, symbolic_message(*identity)), "a delivered message is unchanged")
+    return branch._replace(item=sym.tuple_of(*identity))

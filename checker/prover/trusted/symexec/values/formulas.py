@@ -1,0 +1,237 @@
+"""Turns questions about symbolic values into formulas: membership, inclusion, truthiness and equality.
+
+A collection is a union of *branches*, each a comprehension `item for bound if test`. So a question about it becomes a
+formula with quantifiers. For `S = {V[p] for p in processes if ready[p]}`:
+
+    y in S      exists p: ready(p) and V(p) == y
+    bool(S)     exists p: ready(p)
+    S == T      every item of S is in T, and every item of T is in S
+
+A *group* is a set of processes that is represented by a single term, so that it can be the key of a dict.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict
+from collections.abc import Callable, Iterator, Sequence
+from itertools import combinations
+from types import FunctionType
+
+from ...smt import terms as smt
+from ...smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term, group
+from ..context import active_translation
+from ..errors import Unsupported
+from ..introspection.declared_fields import declared_fields, has_generated_equality
+from .representation import (
+    SETS,
+    Branch,
+    KeyedRecord,
+    Maybe,
+    Opaque,
+    SymCollection,
+    SymTuple,
+    TruthOnly,
+    Value,
+    components,
+    describe,
+    forget_indexes,
+    is_a,
+    is_array,
+    is_padded,
+    is_process_set,
+    is_sequence,
+    is_vector,
+    key_of,
+    substitute,
+    terms_of,
+    tuple_of,
+    unpad,
+)
+from .strings import EnumWord, SymString, mixed_enum_error, possible_words, strings_equal
+
+
+def branches(value: Value) -> Iterator[Branch]:
+    """Yield the branches of a collection, with fresh variables."""
+    if is_sequence(value):
+        return (Branch((), TRUE, item) for item in value.items)
+    if isinstance(value, SymCollection):
+        return (branch.freshen() for branch in value.branches if branch.test is not FALSE)
+    raise Unsupported(f"{describe(value)} is used as a collection")
+
+
+def unordered_branches(value: Value) -> tuple[Branch, ...]:
+    """Return the branches of a collection without their order, for an operation that does not preserve it."""
+    return tuple(branch._replace(ahead=None) for branch in branches(value))
+
+
+def filter_branches(value: Value, keep: Callable[[Value], Term]) -> tuple[Branch, ...]:
+    """Return the branches of a collection, restricted to the items that satisfy a test."""
+    narrowed = (b._replace(test=smt.and_(b.test, keep(b.item))) for b in branches(value))
+    return tuple(b for b in narrowed if b.test is not FALSE)
+
+
+def drop_branches(value: Value, drop: Callable[[Value], Term]) -> tuple[Branch, ...]:
+    """Return the branches of a collection, without the items that satisfy a test."""
+    return filter_branches(value, lambda item: smt.not_(drop(item)))
+
+
+def any_item(value: Value, test: Callable[[Value], Term]) -> Term:
+    """Return the formula "some item of the collection satisfies the test"."""
+    return smt.or_(*(smt.exists(b.bound, b.test) for b in filter_branches(value, test)))
+
+
+def contains(value: Value, item: Value) -> Term:
+    """Return the formula `item in value`."""
+    return any_item(value, lambda other: equal(key_of(other) if value.kind is dict else other, item))
+
+
+def subset(a: Value, b: Value) -> Term:
+    """Return the formula "every item of a is an item of b"."""
+    return smt.not_(any_item(a, lambda item: smt.not_(any_item(b, lambda other: equal(other, item)))))
+
+
+def has_several(found: Sequence[Branch]) -> Term:
+    """Return the formula "the branches yield at least two items, equal or not"."""
+    cases = [smt.and_(smt.exists(a.bound, a.test), smt.exists(b.bound, b.test)) for a, b in combinations(found, 2)]
+    for a in found:
+        b = a.freshen()
+        cases.append(smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)))))
+    return smt.or_(*cases)
+
+
+def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[Term, Value]]:
+    """Return for each branch the formula "an item's key satisfies the test", and that item."""
+    found = []
+    for bound, condition, item, _ in filter_branches(collection, test):
+        # The test fixes variables of the branch, as `k == sender` fixes k. The item must need no others.
+        solution, rest = smt.solve(bound, condition)
+        item, unsolved = substitute(item, solution), [v for v in bound if v not in solution]
+        if any(v in term.free for term in terms_of(item) for v in unsolved):
+            raise Unsupported("an entry is not determined by its key", "use a process, or (sender, number), as the key")
+        found.append((smt.exists(unsolved, rest), forget_indexes(item, unsolved)))
+    return found
+
+
+def to_int(value: Value) -> Term:
+    """Convert the value to an integer term; True is 1."""
+    if not isinstance(value, Term):
+        raise Unsupported(f"{describe(value)} is used as a number", "compare and add numbers one by one")
+    return smt.ite(value, smt.ONE, smt.ZERO) if value.sort == BOOL else value
+
+
+def to_bool(value: Value) -> Term:
+    """Return the formula `bool(value)`."""
+    if isinstance(value, Term):
+        return value if value.sort == BOOL else smt.not_(smt.eq(value, smt.ZERO))
+    if isinstance(value, TruthOnly):
+        return value.test
+    if isinstance(value, Maybe):
+        return smt.and_(value.test, to_bool(value.value))
+    if isinstance(value, SymTuple) and not is_sequence(value):
+        for method in (name for name in ("__bool__", "__len__") if hasattr(value.kind, name)):
+            what = f"{describe(value)}, which has {method}, is used as a truth value outside a test"
+            raise Unsupported(what, "write `True if value else False`")
+    if is_array(value):
+        raise Unsupported("an array is used as a truth value", "write array.all() or array.any()")
+    if isinstance(value, SymCollection) and value.default and value.default.kind is not Counter:
+        raise Unsupported("a defaultdict is tested for being empty", "test any(d.values()), or use a plain dict")
+    if value is None or isinstance(value, str | SymString):
+        return smt.not_(strings_equal(value or "", ""))
+    return TRUE if isinstance(value, SymTuple) and not is_sequence(value) else any_item(value, lambda item: TRUE)
+
+
+def split_optional(value: Value) -> tuple[Term, Value]:
+    """Return the formula "the value is not None", and the value in that case."""
+    if isinstance(value, Opaque):
+        raise Unsupported(f"{describe(value)} is compared with None", "only pass it on")
+    if isinstance(value, TruthOnly):
+        raise Unsupported("a value of varying type is compared with None", "give `and` and `or` truth values")
+    return (value.test, value.value) if isinstance(value, Maybe) else (smt.constant(value is not None), value)
+
+
+def is_optional(value: Value) -> bool:
+    """Return whether the value is None, or may be."""
+    return value is None or isinstance(value, Maybe)
+
+
+def as_groups(a: Value, b: Value) -> list[Term]:
+    """Convert two sets of processes to groups if one of them already comes from a group; else return an empty list."""
+    is_key = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
+    return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if is_key]
+
+
+def equal(a: Value, b: Value) -> Term:
+    """Return the formula `a == b`."""
+    if is_optional(a) or is_optional(b):
+        (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
+        if a is None or b is None:
+            _require_no_own_equality(a, b)
+        both = FALSE if a is None or b is None else smt.and_(has_a, has_b, equal(a, b))
+        return smt.or_(both, smt.and_(smt.not_(has_a), smt.not_(has_b)))
+    if isinstance(a, Term) and isinstance(b, Term):
+        return smt.eq(a, b) if a.sort == b.sort else smt.eq(to_int(a), to_int(b))
+    if isinstance(a, str | SymString) and isinstance(b, str | SymString):
+        return strings_equal(a, b)
+    _require_plain_equality(a, b)
+    for text, other in ((a, b), (b, a)):
+        if isinstance(text, str | SymString) and isinstance(other, Term | SymTuple | SymCollection):
+            for word in possible_words(text) if isinstance(other, Term) else ():
+                if isinstance(word, EnumWord) and isinstance(word.member, int):
+                    raise mixed_enum_error(word.member)
+            return FALSE
+    if (formula := _sequences_equal(a, b)) is not None:
+        return formula
+    if groups := as_groups(a, b):
+        return smt.eq(*groups)
+    if (is_a(a, *SETS) and is_a(b, *SETS)) or (is_a(a, dict) and is_a(b, dict)):
+        return smt.and_(subset(a, b), subset(b, a))
+    raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
+
+
+def _require_plain_equality(a: Value, b: Value) -> None:
+    """Raise Unsupported if `==` depends on more than the formulas know: on identity, or on keys that were only read."""
+    if any(isinstance(x, SymTuple) and not compares_fields(x) for x in (a, b)):
+        what = f"{describe(a)} is compared with {describe(b)} by identity or by __eq__"
+        raise Unsupported(what, "compare their fields")
+    if is_array(a) or is_array(b):
+        raise Unsupported("an array is compared as a part of another value", "compare arrays with np.array_equal")
+    may_be_ordered = OrderedDict in active_translation().look_alikes and is_a(a, dict) and is_a(b, dict)
+    if may_be_ordered or any(isinstance(x, SymCollection) and x.default for x in (a, b)):
+        raise Unsupported(f"{describe(a)} is compared with {describe(b)} as a whole", "compare them key by key")
+
+
+def _require_no_own_equality(*values: Value) -> None:
+    """Raise Unsupported if `==` runs code of the model or of NumPy for a value, even where the answer seems plain."""
+    for value in values:
+        is_own = isinstance(value, SymTuple) and isinstance(value.kind.__eq__, FunctionType)
+        if is_array(value) or (is_own and not has_generated_equality(value.kind)):
+            what = f"{describe(value)}, which has __eq__, is compared with a value of another type"
+            raise Unsupported(what, "write `is None`, or compare values of one type")
+
+
+def _sequences_equal(a: Value, b: Value) -> Term | None:
+    """Return the formula `a == b` for sequences or records whose items can be paired; None for other values."""
+    if is_padded(a) and is_padded(b):
+        return equal(tuple_of(*unpad(a)), tuple_of(*unpad(b)))
+    if is_a(a, tuple, list) and is_a(b, a.kind) and SymTuple(a.kind, ()) in (a, b):  # the other must be empty too
+        return smt.not_(smt.or_(to_bool(a), to_bool(b)))
+    are_tuples = isinstance(a, SymTuple) and isinstance(b, SymTuple)
+    if are_tuples and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
+        if len(a.items) == len(b.items):
+            return smt.and_(*map(equal, a.items, b.items))
+        for x, y in zip(a.items, b.items, strict=False):  # Python compares the items of tuples before their lengths
+            _require_no_own_equality(*components(x), *components(y))
+        return FALSE
+    if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
+        p = smt.fresh(PROCESS)
+        return smt.forall([p], equal(a.at(p), b.at(p)))
+    return None
+
+
+def compares_fields(record: SymTuple) -> bool:
+    """Return whether two records of this class are equal exactly if all their attributes are."""
+    kind = record.kind
+    if issubclass(kind, tuple | list | KeyedRecord) or kind.__module__.startswith("precede.checker."):
+        return True
+    declared = declared_fields(kind)  # the record may have no further attribute
+    return has_generated_equality(kind) and len(declared) == len(record.items) and all(x.in_equality for x in declared)

@@ -1,0 +1,346 @@
+"""Tracks the identity of mutable objects, so that a change in place is seen under every name of the object.
+
+A symbolic value is a snapshot. Each mutable part of it has `origins`, which say which object it is: a `Site`, where
+objects are created, and indexes, such as the process of a row. The current contents of a site are in *slots*: hidden
+variables, one for a collection and one for each field of a record. Branches and loops treat slots like other variables.
+`resolve` brings a snapshot up to date, and `write` changes a slot. For example:
+
+    M = [[0] * n for p in ...]   # two sites: one for M, and one for all its rows, with the index p
+    row = M[k]                   # a snapshot whose origin is the site of the rows, at the index k
+    row[j] = 1                   # the slot of the rows becomes "the changed row if p == k, else the old one"
+    M[k][j]                      # `resolve` reads that slot at the index k, and finds 1
+
+Where identities are lost, after a loop or between two steps, `Sharing` sums up what is known of them. A site is
+*shared* if one of its objects may have a reference that is not tracked; changing it is refused. Two sites *overlap* if
+they may have an object in common; changing one makes the other unreadable. The *ancestors* of a site are the site
+itself and the earlier ones whose objects it may have taken over. A *place* is a text such as "state.M[...]" that says
+where in a value an object lies.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from itertools import combinations_with_replacement
+from typing import NamedTuple
+
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import field_names
+from ..rewrite_advice import BUFFER_LOOP
+from .representation import Branch, Maybe, Origin, SymCollection, SymTuple, Unreadable, Value
+
+Variables = dict[str, Value]
+LOST = "lost"
+"""The `how` of a Write that has made its slot unreadable."""
+CHANGE_ADVICE = "change it in a plain statement or `for` loop, or change a copy.deepcopy"
+COPY_ADVICE = "give each place a copy of its own, such as list(V), dict(V) or copy.deepcopy(M)"
+
+
+@dataclass(eq=False)
+class Site:
+    """A family of mutable objects, one for each value of the `indexes`. Sites overlap if they share an ancestor."""
+
+    name: str
+    serial: int
+    """Counts the sites in the order of their creation, which tells the objects of a loop or a call from older ones."""
+    indexes: tuple[Term, ...] = ()
+    is_shared: bool = False
+    is_view: bool = False
+    """Whether the objects only show the contents of another one, as `d.keys()` does."""
+    has_twins: bool = False
+    """Whether other objects have the same origins, as `array[:]` has those of its array."""
+    ancestors: frozenset[Site] = frozenset()
+    record: type | None = None
+    """The class of the objects if they have a slot for each field; None for collections."""
+    initial: Variables = field(default_factory=dict)
+    """The value of each slot when the objects were created."""
+    constructor_path: Term | None = None
+    """While `__init__` runs, the path condition of its call. The object exists only under that condition."""
+
+
+CONSTANT = Site("a constant", -1, is_shared=True)
+"""The site of all objects that outlive a call: globals, defaults, fields of the model and cached results."""
+
+
+class Write(NamedTuple):
+    """A change of a slot under a path condition. `how` is the name of the method, LOST, or "" for any other change."""
+
+    slot: str
+    path: Term
+    how: str
+
+
+def map_parts(value: Value, change: Callable[[Value, str, Branch | None], Value]) -> Value:
+    """Apply `change(part, its name, its branch)` to the direct parts. An unchanged value is returned as it is."""
+    if isinstance(value, Maybe):
+        inner = change(value.value, "", Branch((), value.test, None))
+        return value if inner is value.value else Maybe(value.test, inner)
+    if isinstance(value, SymTuple):
+        names = [f".{name}" for name in field_names(value.kind)] or ["[...]"] * len(value.items)
+        items = tuple(change(item, name, None) for item, name in zip(value.items, names, strict=False))
+        if any(new is not old for new, old in zip(items, value.items, strict=True)):
+            return sym.with_origins(SymTuple(value.kind, items), value.origins)
+    elif isinstance(value, SymCollection):
+        found = tuple(b._replace(item=change(b.item, "[...]", b)) for b in value.branches)
+        if any(new.item is not old.item for new, old in zip(found, value.branches, strict=True)):
+            return sym.with_origins(replace(value, branches=found), value.origins, value.default)
+    return value
+
+
+def forget_origins(value: Value, origins: tuple[Origin, ...] = ()) -> Value:
+    """Return the value with all its objects new, or else with these `origins`. Constants stay what they are."""
+    value = map_parts(value, lambda part, *_: forget_origins(part, origins))
+    if isinstance(value, Unreadable):
+        return Unreadable(value.error)
+    if [one.site for one in sym.origins_of(value)] == [CONSTANT]:
+        return value
+    return sym.with_origins(value, origins) if sym.is_mutable(value) or sym.origins_of(value) else value
+
+
+def as_constant(value: Value) -> Value:
+    """Return the value with all its objects marked as ones that no step may change."""
+    return forget_origins(value, (Origin(smt.TRUE, CONSTANT, None),))
+
+
+def find_objects(value: Value, place: str = "", within: Branch | None = None) -> Iterator[tuple[str, Branch]]:
+    """Yield each occurrence of an object: its place, and a branch whose item is its Origin."""
+    bound, test, *_ = within or Branch((), smt.TRUE, None)
+    found = [(place, Branch(bound, smt.and_(test, one.test), one)) for one in sym.origins_of(value) if one.site]
+
+    def visit(part: Value, name: str, branch: Branch | None) -> Value:
+        if not isinstance(part, Term):
+            inner = Branch(bound + branch.bound, smt.and_(test, branch.test), None) if branch else within
+            found.extend(find_objects(part, place + name, inner))
+        return part
+
+    map_parts(value, visit)
+    yield from found
+
+
+def find_sites(*values: Value) -> list[Site]:
+    """Return the sites of all objects in the values."""
+    return list(dict.fromkeys(branch.item.site for value in values for _, branch in find_objects(value)))
+
+
+def find_ancestors(value: Value) -> frozenset[Site]:
+    """Return the ancestors of the objects that the value itself may be."""
+    return frozenset(ancestor for one in sym.origins_of(value) if one.site for ancestor in one.site.ancestors)
+
+
+@dataclass
+class Sharing:
+    """What is known of the objects at each place of some values: their `ancestors`, and whether they are `shared`."""
+
+    ancestors: dict[str, frozenset[Site]] = field(default_factory=dict)
+    shared: frozenset[str] = frozenset()
+
+    def widen(self, values: Mapping[str, Value], given: Term = smt.TRUE, overlaps: bool = True) -> Sharing:
+        """Return a summary that also covers these named values, which exist together whenever `given` holds. Without
+        `overlaps`, ancestors are left out."""
+        found = [one for name, value in values.items() for one in find_objects(value, name)]
+        ancestors, shared, related = dict(self.ancestors), set(self.shared), defaultdict(list)
+        for i, (place, branch) in enumerate(found):
+            site: Site = branch.item.site
+            if overlaps:
+                ancestors[place] = ancestors.get(place, frozenset()) | site.ancestors
+            if site.is_shared or branch.item.indexes is None:
+                shared.add(place)
+            for ancestor in site.ancestors:
+                related[ancestor].append(i)
+        # Only occurrences with a common ancestor can be one object. Their places are shared unless Z3 rules that out.
+        # An occurrence is also paired with itself: `[row] * n` has one object at all indexes.
+        for i, j in sorted({pair for group in related.values() for pair in combinations_with_replacement(group, 2)}):
+            (first, a), (second, b) = found[i], found[j]
+            if not {first, second} <= shared and not is_valid(smt.not_(smt.and_(given, _coincide(a, b, i == j)))):
+                shared |= {first, second}
+        return Sharing(ancestors, frozenset(shared))
+
+    def before(self, serial: int) -> Sharing:
+        """Return the summary without the ancestors that were created from this serial number on."""
+        older = {place: frozenset(x for x in sites if x.serial < serial) for place, sites in self.ancestors.items()}
+        return Sharing(older, self.shared)
+
+    def covers(self, site: Site) -> bool:
+        """Return whether an object of the site may be at one of the places."""
+        return any(not site.ancestors.isdisjoint(sites) for sites in self.ancestors.values())
+
+
+def _coincide(a: Branch, b: Branch, is_one_branch: bool) -> Term:
+    """Return the formula "two different occurrences, one from each branch, may be the same object"."""
+    if is_one_branch and set(a.bound) <= set(a.item.indexes or ()):  # each item has an object of its own
+        return smt.FALSE
+    names = {x: smt.fresh(x.sort) for x in b.bound}
+    differ = smt.not_(smt.all_equal(a.bound, list(names.values()))) if is_one_branch else smt.TRUE
+    both = smt.and_(a.test, smt.substitute(b.test, names), differ)
+    if a.item.site is not b.item.site or a.item.indexes is None or b.item.indexes is None:
+        return both
+    return smt.and_(both, smt.all_equal(a.item.indexes, [smt.substitute(x, names) for x in b.item.indexes]))
+
+
+class Heap:
+    """The sites of one call of a model's method. The methods take the `memory`: the variables that hold the slots."""
+
+    def __init__(self) -> None:
+        self.sites: dict[str, Site] = {}
+        """The site of each slot."""
+        self.count = 0
+        """The number of sites so far, and so the serial number of the next one."""
+        self.writes: list[Write] = []
+        self.write_only: set[str] = set()
+        """The slots of lists to which a loop appends. They hold only the items of the current iteration."""
+        self.hidden = frozenset[str]()
+        """The slots of a queue that a rewritten loop gives other contents than Python does. They cannot be read."""
+        self.barrier, self.barrier_reason = 0, ""
+        """Sites with a smaller serial number must not be changed now."""
+        self.barrier_advice = CHANGE_ADVICE
+        self.error_arguments: list[Value] = []
+        """The values in the exceptions that a handler may have caught, and so may format at a later time."""
+        self.yielded: set[Site] = set()
+        """The sites of the objects that a running generator has yielded. They must not be changed either."""
+        self.reads: list[Site] = []
+        """The ancestors of the objects to which expressions have evaluated, in their order."""
+        self._names = Counter[str]()
+
+    def track(
+        self,
+        value: Value,
+        memory: Variables,
+        place: str,
+        indexes: tuple[Term, ...] = (),
+        sharing: Sharing | None = None,
+    ) -> Value:
+        """Give a site to each object in the value that has none. `indexes` are the variables of the enclosing loops."""
+        if not isinstance(value, SymTuple | SymCollection | Maybe):
+            return value
+        value = self.track_parts(value, memory, place, indexes, sharing)
+        origins = sym.origins_of(value)
+        if all(one.site for one in origins) if origins else not sym.is_mutable(value):
+            return value
+        site = self.create_site(value, memory, place, indexes, sharing)
+        origins = origins or (Origin(smt.TRUE, None, None),)
+        return sym.with_origins(value, tuple(one if one.site else Origin(one.test, site, indexes) for one in origins))
+
+    def track_parts(
+        self, value: Value, memory: Variables, place: str, indexes: tuple[Term, ...], sharing: Sharing | None = None
+    ) -> Value:
+        """Apply `track` to the parts of the value only."""
+        return map_parts(
+            value, lambda x, name, b: self.track(x, memory, place + name, indexes + (b.bound if b else ()), sharing)
+        )
+
+    def create_site(
+        self, value: Value, memory: Variables, place: str, indexes: tuple[Term, ...], sharing: Sharing | None = None
+    ) -> Site:
+        """Create a site whose objects have the contents of `value`."""
+        self._names[place] += 1
+        site = Site(place, self.count, indexes, bool(sharing and place in sharing.shared))
+        site.ancestors = frozenset({site, *(sharing.ancestors.get(place, ()) if sharing else ())})
+        slot = f"{place} (object {self._names[place]})"
+        if isinstance(value, SymTuple) and value.kind is not list:
+            site.record = value.kind
+            site.initial = {f"{slot}.{name}": x for name, x in zip(field_names(value.kind), value.items, strict=True)}
+        else:
+            site.initial = {slot: sym.with_origins(value, ())}
+        self.count += 1
+        self.sites |= dict.fromkeys(site.initial, site)
+        memory |= site.initial
+        return site
+
+    def slots_in(self, variables: Variables) -> Variables:
+        """Return the variables that are slots."""
+        return {name: value for name, value in variables.items() if name in self.sites}
+
+    def resolve(self, value: Value, memory: Variables) -> Value:
+        """Return the value with the current contents of all its objects."""
+        if not isinstance(value, SymTuple | SymCollection | Maybe | Unreadable):
+            return value
+        origins = sym.origins_of(value)
+        if any(not self.hidden.isdisjoint(one.site.initial) for one in origins if one.site):
+            return Unreadable(Unsupported("the queue is used while the loop rotates it", BUFFER_LOOP), origins)
+        if any(self._has_changed(one.site, memory) for one in origins if one.site):
+            try:
+                value = sym.with_origins(
+                    sym.merge_cases([(x.test, self._read(x, value, memory)) for x in origins]), origins
+                )
+            except Unsupported as error:
+                return Unreadable(error, origins)
+        found = map_parts(value, lambda part, *_: self.resolve(part, memory))
+        if found is not value and isinstance(found, SymCollection) and (found.ascending or found.is_heap):
+            # It was ordered by the earlier contents of its items.
+            return sym.with_origins(replace(found, ascending=False, is_heap=False), found.origins)
+        return found
+
+    def _has_changed(self, site: Site, memory: Variables) -> bool:
+        return any(memory.get(slot, x) is not x or slot in self.write_only for slot, x in site.initial.items())
+
+    def _read(self, origin: Origin, snapshot: Value, memory: Variables) -> Value:
+        """Return the current contents of one object from its slots; the snapshot if it has none in this memory."""
+        site: Site | None = origin.site
+        if site is None or not site.initial or not site.initial.keys() <= memory.keys():
+            return sym.with_origins(snapshot, ())
+        if origin.indexes is None:
+            raise Unsupported(f"{site.name} is changed in place, and another name may refer to it", COPY_ADVICE)
+        error = Unsupported(f"{site.name} depends on the order of this loop", "read it after the loop, or use a set")
+        parts = [error if slot in self.write_only else memory[slot] for slot in site.initial]
+        at = {x: index for x, index in zip(site.indexes, origin.indexes, strict=True) if x is not index}
+        # A slot describes all objects of the site; `at` selects this one.
+        parts = [Unreadable(x) if isinstance(x, Unsupported) else sym.substitute(x, at) if at else x for x in parts]
+        return SymTuple(site.record, tuple(parts)) if site.record else parts[0]
+
+    def write(self, target: Value, part: int, new: Value, how: str, guard: Term, path: Term, memory: Variables) -> None:
+        """Give slot number `part` of the object `target` a new value, provided that `guard` holds."""
+        if not (origins := sym.origins_of(target)):
+            raise Unsupported(f"{sym.describe(target)} is changed in place", "give it a name first")
+        for test, site, indexes in origins:
+            slot = [*site.initial, ""][part] if site and site.initial else ""
+            if self.hidden and any(not self.hidden.isdisjoint(x.initial) for x in find_sites(memory.get(slot))):
+                raise Unsupported("the queue is replaced while the loop rotates it", BUFFER_LOOP)
+            if site is CONSTANT:
+                what = "a global, a default or a cached result is changed in place"
+                raise Unsupported(what, "change a copy of it, which the state holds")
+            if slot not in memory or site.is_shared or indexes is None or (site.record and slot in self.write_only):
+                name = site.name if site else sym.describe(target)
+                raise Unsupported(f"{name} is changed in place, and another name may refer to it", COPY_ADVICE)
+            applies = smt.and_(guard, test, smt.all_equal(site.indexes, indexes))
+            self.set_slot(slot, merge_slot(applies, new, memory[slot]), Write(slot, smt.and_(path, test), how), memory)
+
+    def set_slot(self, slot: str, value: Value, write: Write, memory: Variables) -> None:
+        """Store the value, record the change, and make the overlapping sites unreadable."""
+        site = self.sites[slot]
+        others = [x for x in self.slots_in(memory) if not self.sites[x].ancestors.isdisjoint(site.ancestors)]
+        for name in others:
+            other = self.sites[name]
+            if other.serial < self.barrier or other in self.yielded:
+                what = f"{other.name} is changed in place {self.barrier_reason}"
+                raise Unsupported(what, self.barrier_advice)
+            if other is not site:
+                what = f"{site.name} is changed in place, and another name may refer to it"
+                memory[name] = Unsupported(what, COPY_ADVICE)
+                self.writes.append(Write(name, write.path, LOST))
+        memory[slot] = value
+        self.writes.append(write)
+
+    def written_since(self, start: int, before: int) -> list[Write]:
+        """Return the changes after the first `start`, of the sites whose serial number is less than `before`."""
+        return [one for one in self.writes[start:] if self.sites[one.slot].serial < before]
+
+    def reachable_slots(self, values: Iterable[Value], memory: Variables) -> list[str]:
+        """Return the slots of all objects in the values."""
+        return [slot for site in find_sites(*(self.resolve(x, memory) for x in values)) for slot in site.initial]
+
+
+def merge_slot(test: Term, new: Value, old: Value) -> Value:
+    """Return `new if test else old`, or the error that reading it raises."""
+    if isinstance(new, Unsupported):
+        return new
+    if test is smt.TRUE or isinstance(old, Unsupported):
+        return new if test is smt.TRUE else old
+    try:
+        return sym.merge(test, new, old)
+    except Unsupported as error:
+        return error

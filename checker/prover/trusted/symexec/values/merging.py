@@ -1,0 +1,135 @@
+"""Merges two symbolic values into one, `a if test else b`. The evaluator does that wherever two paths of the code join.
+
+    t if late else 0              the term ite(late, t, 0)
+    (a, b) if late else (c, d)    a tuple of two such terms
+    x if late else None           Maybe(late, x)
+    S if late else T              the items of S under the condition `late`, and those of T under `not late`
+
+Values of unlike types cannot be merged, and raise Unsupported. The *origins* of a mutable value say which object it is
+(see `heap`), and are merged too.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+
+from precede.models import Packet, Signal
+from ...smt import terms as smt
+from ...smt.terms import FALSE, TRUE, Term
+from .. import magnitudes
+from ..context import active_translation
+from ..errors import Unsupported
+from .formulas import as_groups, branches, filter_branches, is_optional, split_optional
+from .representation import (
+    SETS,
+    FormattedString,
+    Maybe,
+    Mixed,
+    Origin,
+    SymCollection,
+    SymTuple,
+    Unreadable,
+    Untracked,
+    Value,
+    describe,
+    group_members,
+    is_a,
+    is_ordered,
+    is_padded,
+    is_vector,
+    origins_of,
+    pad,
+    unpad,
+    vector,
+    with_origins,
+)
+from .strings import SymString, merge_strings
+
+
+def merge(test: Term, a: Value, b: Value) -> Value:
+    """Return the value `a if test else b`."""
+    if test.op == "const" or a is b or (isinstance(a, str | Untracked) and a == b):
+        return b if test is FALSE else a
+    if unreadable := next((x for x in (a, b) if isinstance(x, Unreadable)), None):
+        is_known = all(map(origins_of, (a, b)))
+        return Unreadable(unreadable.error, _merge_origins(test, a, b) if is_known else ())
+    found = _merge_contents(test, a, b)
+    if isinstance(found, Maybe) or not (isinstance(found, SymCollection) or origins_of(a) or origins_of(b)):
+        return found
+    defaults = {getattr(x, "default", None) for x in (a, b)}
+    if len(defaults) > 1:
+        raise Unsupported(f"a value is {describe(a)} in one case and {describe(b)} in another", "give it one type")
+    return with_origins(found, _merge_origins(test, a, b) if origins_of(a) or origins_of(b) else (), *defaults)
+
+
+def merge_cases(cases: list[tuple[Term, Value]]) -> Value:
+    """Return the value of the first case whose test holds, or else that of the last."""
+    *earlier, (_, value) = cases
+    for test, other in reversed(earlier):
+        value = merge(test, other, value)
+    return value
+
+
+def _merge_origins(test: Term, a: Value, b: Value) -> tuple[Origin, ...]:
+    """Return the origins of `a if test else b`, with one case for each site."""
+    # A value without origins is a new object. A site that only one side has gets the test FALSE on the other.
+    yes, no = ({x.site: x for x in origins_of(value) or [Origin(TRUE, None, None)]} for value in (a, b))
+    found = []
+    for site in yes | no:
+        x, y = (cases[site] if site in cases else (yes | no)[site]._replace(test=FALSE) for cases in (yes, no))
+        is_known = x.indexes is not None and y.indexes is not None
+        at = tuple(smt.ite(test, i, j) for i, j in zip(x.indexes or (), y.indexes or (), strict=False))
+        found.append(Origin(smt.ite(test, x.test, y.test), site, at if is_known else None))
+    return tuple(found)
+
+
+def _merge_contents(test: Term, a: Value, b: Value) -> Value:
+    """Return the value `a if test else b`, without its origins and its default."""
+    if is_optional(a) or is_optional(b):
+        (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
+        return Maybe(smt.ite(test, has_a, has_b), b if a is None else a if b is None else merge(test, a, b))
+    if isinstance(a, Term) and isinstance(b, Term) and a.sort == b.sort:
+        return smt.ite(test, a, b)
+    if isinstance(a, str | SymString) and isinstance(b, str | SymString):
+        return merge_strings(test, a, b)
+    if all(type(x) in (str, FormattedString) for x in (a, b)):
+        return FormattedString()
+    counts = [x.fields for x in (a, b) if isinstance(x, Untracked) and x.kind is int]
+    if counts and len(counts) + sum(isinstance(x, Term) for x in (a, b)) == 2:
+        active_translation().magnitudes.note_stored(magnitudes.UNTRACKED, a, b)
+        return Untracked(int, frozenset().union(*counts))
+    if (merged := _merge_item_by_item(test, a, b)) is not None:
+        return merged
+    if (groups := as_groups(a, b)) and a.kind is b.kind:
+        return group_members(smt.ite(test, *groups), a.kind)
+    plain = (tuple, list, *SETS)
+    if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict, deque) and is_a(b, a.kind)):
+        return _merge_as_union(test, a, b)
+    what = f"a value is {describe(a)} in one case and {describe(b)} in another"
+    raise Unsupported(what, "give it one type, such as a number")
+
+
+def _merge_item_by_item(test: Term, a: Value, b: Value) -> Value:
+    """Merge two values of one class and length; return None for others."""
+    if isinstance(a, SymTuple) and isinstance(b, SymTuple) and a.kind is b.kind and len(a.items) == len(b.items):
+        # The packets of two cases stay apart: one may be a copy and the other a signal, or a signal of another kind.
+        if a.items and is_a(a, tuple, list) and all(is_a(x, Packet, Signal) for x in a.items):
+            return None
+        return SymTuple(a.kind, tuple(merge(test, x, y) for x, y in zip(a.items, b.items, strict=True)))
+    if is_vector(a) and is_vector(b) and a.kind is b.kind:
+        return vector(a.kind, lambda p: merge(test, a.at(p), b.at(p)))
+    if is_padded(a) and is_padded(b) and a.kind is b.kind:
+        return pad(*(merge(test, x, y) for x, y in zip(unpad(a), unpad(b), strict=True)))
+    return None
+
+
+def _merge_as_union(test: Term, a: Value, b: Value) -> SymCollection:
+    """Merge two collections into one that has the items of a if the test holds, and else those of b."""
+    union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
+    if a.kind is not b.kind:
+        as_set = all(x.kind in SETS or (isinstance(x, SymTuple) and not x.items) for x in (a, b))
+        return SymCollection(Mixed, union, iterates_as_set=as_set)
+    ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
+    is_heap = any(getattr(x, "is_heap", False) for x in (a, b))
+    is_heap = is_heap and all(getattr(x, "is_heap", False) or not any(branches(x)) for x in (a, b))
+    return SymCollection(a.kind, union, ordered=is_ordered(a) and is_ordered(b), ascending=ascending, is_heap=is_heap)

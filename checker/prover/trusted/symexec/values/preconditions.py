@@ -1,0 +1,160 @@
+"""Checks that refuse code in which a built-in operation would raise an error, or would confuse two types.
+
+Python raises errors where a formula has a value, as when it hashes a list or sorts None among numbers. The functions
+`require_...` raise Unsupported for such values, and `sortable_condition` gives a formula that the proof must establish.
+
+The formulas also know values only up to `==`. Python knows more: `1 == True`, yet `{1} | {True}` keeps just one of the
+two, and later code can tell which. Such values are called *confusable*.
+
+The values are symbolic: an SMT `Term`, a `SymTuple` (known length), a `SymCollection` or a `Maybe` (optional).
+"""
+
+from __future__ import annotations
+
+from itertools import combinations_with_replacement, compress, product
+from types import FunctionType
+from typing import Any
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..errors import Unsupported
+from ..introspection.classes import is_generated
+from ..introspection.declared_fields import declared_fields, has_generated_order, is_frozen
+from .representation import SETS, SymCollection, SymTuple, Transient, Value, components, tuple_of
+from .scopes import Closure, OneShotIterator
+from .strings import EnumWord, SymString, possible_words
+
+
+def is_string(value: Value) -> bool:
+    """Return whether the value is always a `str`."""
+    if isinstance(value, str | SymString):
+        return not any(isinstance(word, EnumWord) for word in possible_words(value))
+    return isinstance(value, sym.FormattedString)
+
+
+def is_number(value: Value) -> bool:
+    """Return whether the value is always an `int`, also if it is untracked."""
+    return isinstance(value, Term) or (isinstance(value, sym.Untracked) and value.kind is int)
+
+
+def require_data(value: Value, use: str) -> None:
+    """Raise Unsupported if the value has a part whose operators are unknown. `use` is a word like "hashed"."""
+    for part in components(value):
+        if not (
+            part is None
+            or (use == "copied" and (part is sym.LOGGER or isinstance(part, sym.Untracked)))
+            or isinstance(part, Term | SymTuple | SymCollection | sym.Maybe | str | SymString)
+        ):
+            raise Unsupported(f"{sym.describe(part)} is {use}", "use numbers, strings, tuples and sets")
+
+
+def require_hashable(value: Value) -> None:
+    """Raise Unsupported unless the value can be an item of a set or the key of a dict."""
+    require_data(value, "hashed")
+    if mutable_depth(value):
+        what = f"{sym.describe(value)} is hashed, and is or contains a list, set or dict"
+        raise Unsupported(what, "use tuples and frozensets")
+    for part in components(value):
+        if isinstance(part, SymTuple) and not all(one.in_equality for one in declared_fields(part.kind)):
+            raise Unsupported(f"{sym.describe(part)} is hashed, and == ignores one of its fields", "compare all fields")
+        if isinstance(part, SymTuple) and is_frozen(part.kind) and not has_generated_hash(part.kind):
+            raise Unsupported(
+                f"{sym.describe(part)} is hashed, but not by its fields", "leave out the option for hashing"
+            )
+
+
+def has_generated_hash(kind: type) -> bool:
+    """Return whether the class hashes its fields, by the `__hash__` that dataclasses or attrs has generated."""
+    return isinstance(kind.__hash__, FunctionType) and is_generated(kind, "__hash__")
+
+
+def require_eager(value: Value) -> None:
+    """Raise Unsupported if a collection holds an iterator or a local function: these read variables at a later time."""
+    for part in components(value) if isinstance(value, SymTuple | SymCollection) else ():
+        if isinstance(part, OneShotIterator | Closure):
+            raise Unsupported(f"{part.noun} is kept in a collection", "keep numbers, tuples and sets there")
+
+
+def are_confusable(a: Value, b: Value) -> bool:
+    """Return whether the values may be equal though their types differ, as 1 and True, or two named tuples."""
+    a, b = (x.value if isinstance(x, sym.Maybe) else x for x in (a, b))
+    if isinstance(a, Term) and isinstance(b, Term):
+        return a.sort != b.sort
+    if not all(isinstance(x, SymTuple | SymCollection) for x in (a, b)) or _family(a) is not _family(b):
+        return False
+    if isinstance(a, SymTuple) and isinstance(b, SymTuple):
+        return len(a.items) == len(b.items) and (a.kind is not b.kind or any(map(are_confusable, a.items, b.items)))
+    pairs = product(sym.direct_parts(a), sym.direct_parts(b))
+    return a.kind is not b.kind or any(are_confusable(x, y) for x, y in pairs)
+
+
+def _family(value: SymTuple | SymCollection) -> Any:
+    """Return the class within which values can be equal: tuple for any named tuple, set for a frozenset."""
+    return tuple if issubclass(value.kind, tuple) else set if value.kind in SETS else value.kind
+
+
+def require_one_type(a: SymCollection, b: SymCollection) -> None:
+    """Raise Unsupported if it matters which of two equal items of these collections Python keeps."""
+    for x, y in product(sym.direct_parts(a), sym.direct_parts(b)):
+        if are_confusable(x, y):
+            what = f"{sym.describe(x)} may replace an equal value of another type"
+            raise Unsupported(what, "give all items or keys one type")
+
+
+def sortable_condition(items: Value) -> Term:
+    """Return a condition under which comparing any two items of the collection with `<` raises no error."""
+    branches = list(items.branches if isinstance(items, SymCollection) else sym.branches(items))
+    conditions = []
+    for i, j in combinations_with_replacement(range(len(branches)), 2):
+        a, b = branches[i].freshen(), branches[j].freshen()
+        is_pair = smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)) if i == j else smt.TRUE)
+        conditions.append(smt.forall(a.bound + b.bound, smt.implies(is_pair, _orderable(a.item, b.item))))
+    return smt.and_(*conditions)
+
+
+def _orderable(a: Value, b: Value) -> Term:
+    """Return a condition under which `a < b` raises no error."""
+    if isinstance(a, sym.Maybe) or isinstance(b, sym.Maybe):
+        (has_a, a), (has_b, b) = sym.split_optional(a), sym.split_optional(b)
+        return smt.and_(has_a, has_b, _orderable(a, b))
+    if not (isinstance(a, SymTuple | SymCollection) and isinstance(b, SymTuple | SymCollection)):
+        return smt.constant((isinstance(a, Term) and isinstance(b, Term)) or (is_string(a) and is_string(b)))
+    family = _family(a)
+    has_order = family in (tuple, list, set) or has_generated_order(family)
+    if family is not _family(b) or not has_order:
+        return smt.FALSE
+    if family is set:
+        return smt.TRUE
+    if isinstance(a, SymTuple) and isinstance(b, SymTuple):
+        rest = smt.TRUE
+        for x, y in reversed(list(zip(order_key(a).items, order_key(b).items, strict=False))):
+            rest = _at_first_difference(x, y, rest)
+        return rest
+    may_raise = sym.any_item(a, lambda x: sym.any_item(b, lambda y: smt.not_(_at_first_difference(x, y, smt.TRUE))))
+    return smt.not_(may_raise)
+
+
+def order_key(value: Value) -> Value:
+    """Return what `<` compares: for a record with `order=True` the tuple of its ordering fields, else the value."""
+    if not isinstance(value, SymTuple) or not has_generated_order(value.kind):
+        return value
+    return tuple_of(*compress(value.items, (one.in_order for one in declared_fields(value.kind))))
+
+
+def _at_first_difference(x: Value, y: Value, rest: Term) -> Term:
+    """Python orders two sequences by their first unequal items; `rest` is the condition for those after x and y."""
+    here = _orderable(x, y)
+    return rest if here is rest else smt.ite(sym.equal(x, y), rest, here)
+
+
+def mutable_depth(value: Value) -> int:
+    """Return the deepest nesting level at which the value is mutable; 0 for an immutable value."""
+    if isinstance(value, sym.Maybe):
+        return mutable_depth(value.value)
+    if not isinstance(value, SymTuple | SymCollection):
+        # Unknown contents count as mutable, at a depth beyond that of any real value.
+        return 99 if isinstance(value, Transient | sym.TruthOnly | sym.Unreadable) else 0
+    items = value.items if isinstance(value, SymTuple) else [b.item for b in value.branches]
+    inner = max((mutable_depth(sym.value_of(item) if value.kind is dict else item) for item in items), default=0)
+    return inner + 1 if inner or sym.is_mutable(value) or value.kind in (object, sym.Mixed, sym.Keys) else 0

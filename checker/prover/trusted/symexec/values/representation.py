@@ -1,0 +1,414 @@
+"""The classes of symbolic values, and the functions that build them, take them apart and substitute in them.
+
+A number or a Boolean is an SMT `Term`. A tuple, list or *record* (an object with fixed fields) of known length is a
+`SymTuple`. Any other collection is a `SymCollection`: a union of *branches*, each of which is a comprehension
+`item for bound if test`. None, strings, functions, classes and the model stand for themselves.
+
+    (me, 0)                                       a SymTuple of two terms
+    [p for p in range(1, n + 1) if V[p - 1] > 0]  one branch: `bound` is (p,), `test` is V(p) > 0, `item` is p's number
+    S | {x}                                       the branches of S, and one without variables whose item is x
+
+The `kind` of a value is its Python class. A *vector* is a sequence with one item for each of the n processes. A
+*padded* vector has one more item in front, so that the processes 1 to n are its indexes. A mutable value also has
+`origins`, which say which object it is (see `heap`). Symbolic values themselves never change.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from copy import copy
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from ...smt import terms as smt
+from ...smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term
+from ..errors import FieldIsUsed, Unsupported
+from ..introspection.declared_fields import is_frozen
+from .strings import SymString
+
+Value = Any
+SETS = (set, frozenset)
+SEQUENCES = (tuple, list, deque)
+VECTOR_KINDS = (tuple, list, np.ndarray)
+MUTABLE_COLLECTIONS = (list, set, dict, deque, np.ndarray)
+
+
+class Origin(NamedTuple):
+    """If `test` holds, a mutable value is the object of `site` at these `indexes` (see `heap`).
+
+    The site is None for an object that is still new, and the indexes are None if they are not known.
+    """
+
+    test: Term
+    site: Any
+    indexes: tuple[Term, ...] | None
+
+
+class Default(NamedTuple):
+    """The class of a Counter or a defaultdict, and the value of its missing keys: 0 or False, the class of an empty
+    collection, the Default of a nested dict, or a `PerProcess`."""
+
+    kind: type
+    value: Any
+
+
+class PerProcess(NamedTuple):
+    """The default `[0] * processes`, or with `is_padded`, `[0] * (processes + 1)`."""
+
+    kind: type
+    is_padded: bool
+
+
+class KeyedRecord:
+    """The base class of the `kind` of a dict whose keys are fixed strings, which is treated as a record."""
+
+
+@dataclass(frozen=True)
+class SymTuple:
+    """A tuple, list or record of known length; `kind` is its class."""
+
+    kind: Any
+    items: tuple[Value, ...]
+    origins: tuple[Origin, ...] = field(default=(), init=False, compare=False, repr=False)
+    """Which object a mutable value is. `replace` leaves this out, and so makes a new object."""
+
+
+class Branch(NamedTuple):
+    """A comprehension: one `item` for each assignment to the `bound` variables that satisfies the `test`.
+
+    If the variables are the key of an entry of a stored queue, `ahead` says which of two keys comes first.
+    """
+
+    bound: tuple[Term, ...]
+    test: Term
+    item: Value
+    ahead: smt.Symbol | Callable[..., Term] | None = None
+
+    def freshen(self) -> Branch:
+        """Return the same branch with fresh bound variables."""
+        names = {v: smt.fresh(v.sort) for v in self.bound}
+        return Branch(tuple(names.values()), smt.substitute(self.test, names), substitute(self.item, names), self.ahead)
+
+    def is_ahead_of(self, twin: Branch) -> Term:
+        """Return the formula "this item provably comes before that of `twin`", the same branch with other variables."""
+        return self.ahead(*self.bound, *twin.bound) if self.ahead else FALSE
+
+
+@dataclass(frozen=True)
+class SymCollection:
+    """A collection of unknown size: the items of all branches. `kind` is its class; a dict's items are (key, value).
+
+    The kind `object` is for collections that can only be searched and iterated, such as a dict's values. The branches
+    of a set may yield an item twice, unless it is `distinct`. The order is unknown unless a flag below gives it.
+    """
+
+    kind: Any
+    branches: tuple[Branch, ...]
+    vector: bool = False
+    """Whether it has one item for each process, in the order of the processes."""
+    distinct: bool = False
+    ordered: bool = False
+    """Whether it is a queue: the branches follow each other, and each has at most one item or an `ahead` predicate."""
+    ascending: bool = False
+    """Whether its items are sorted by value, as by `sorted`, so that they alone determine their order."""
+    by_variables: bool = False
+    """Whether it has one branch, whose items are sorted by its bound variables, whatever their own values."""
+    padded: bool = False
+    """Whether it has n + 1 items, so that a process is an index: one branch for item 0, and one as for a vector."""
+    is_heap: bool = False
+    """Whether it is a list that `heapq` has arranged, so that its first item is the least."""
+    iterates_as_set: bool = False
+    """For the kind `Mixed`: whether each case is a set or is empty, as with `sets.get(key, ())`."""
+    origins: tuple[Origin, ...] = field(default=(), init=False, compare=False, repr=False)
+    default: Default | None = field(default=None, init=False, repr=False)
+    """Set for a Counter or a defaultdict, whose `kind` is dict. `replace` leaves this out, as `dict(...)` does."""
+
+    def at(self, process: Term) -> Value:
+        """Return the item of a vector, or of a padded one, that belongs to a process."""
+        (bound,), _, item, _ = self.branches[-1]
+        return substitute(item, {bound: process})
+
+
+@dataclass(frozen=True)
+class Maybe:
+    """An optional value: `value` if `test` holds, and else None."""
+
+    test: Term
+    value: Value
+
+
+@dataclass(frozen=True)
+class TruthOnly:
+    """A value of which only the truthiness is known, such as `entries and t > 0`."""
+
+    test: Term
+
+
+class Transient:
+    """The base class of values that cannot be stored in a collection: iterators, local functions, slices."""
+
+    noun = "a function"
+
+
+class Opaque:
+    """A value that code may only pass on. Not even a test for None is translated."""
+
+    def __init__(self, description: str) -> None:
+        self.__name__ = description
+
+
+LOGGER = Opaque("a logger")
+"""Stands for any logger of the module `logging`."""
+
+
+class Intrinsic(Opaque):
+    """A function of the evaluator, given by its name, that rewritten code calls (see `library.intrinsics`)."""
+
+
+@dataclass(frozen=True)
+class Untracked(Opaque):
+    """A value of the class `kind` that comes from bookkeeping `fields`. Nothing else is known of it."""
+
+    kind: type
+    fields: frozenset[str]
+
+    def error(self) -> Exception:
+        """Return the error for code that depends on the value."""
+        if self.fields:
+            return FieldIsUsed(self.fields)
+        return Unsupported("a deque with a maxlen affects the run", "leave out maxlen, or only append to the deque")
+
+
+class Unreadable(Opaque):
+    """A part of a value that is not known. Using it raises the `error`."""
+
+    def __init__(self, error: Unsupported, origins: tuple[Origin, ...] = ()) -> None:
+        self.error, self.origins = error, origins
+
+
+class FormattedString(Transient):
+    """A string with interpolated values. It can only become the name of a step."""
+
+    noun = "a formatted text"
+
+
+def vector(kind: Any, item: Callable[[Term], Value]) -> SymCollection:
+    """Build a sequence with `item(p)` for each process p."""
+    p = smt.fresh(PROCESS)
+    return SymCollection(kind, (Branch((p,), TRUE, item(p)),), vector=True)
+
+
+def pad(first: Value, rest: SymCollection) -> SymCollection:
+    """Build the sequence of the item `first`, followed by the vector `rest`."""
+    return SymCollection(rest.kind, (Branch((), TRUE, first), *rest.branches), padded=True)
+
+
+class Unpadded(NamedTuple):
+    """The parts of a padded sequence: the item at index 0, and the vector of the others."""
+
+    first: Value
+    rest: SymCollection
+
+
+def unpad(value: SymCollection) -> Unpadded:
+    """Split a padded sequence into its first item and a vector."""
+    first, *rest = value.branches
+    return Unpadded(first.item, SymCollection(value.kind, tuple(rest), vector=True))
+
+
+def is_padded(value: Value) -> bool:
+    """Return whether the value has a first item, and then one for each process."""
+    return isinstance(value, SymCollection) and value.padded
+
+
+def is_mutable(value: Value) -> bool:
+    """Return whether the value itself is an object that code can change in place."""
+    if not isinstance(value, SymTuple | SymCollection):
+        return False
+    if value.kind in MUTABLE_COLLECTIONS or isinstance(value, SymCollection):
+        return value.kind in MUTABLE_COLLECTIONS
+    is_internal = value.kind is object or getattr(value.kind, "__module__", "").startswith("precede.checker.")
+    return issubclass(value.kind, KeyedRecord) or not (
+        is_frozen(value.kind) or is_internal or issubclass(value.kind, tuple)
+    )
+
+
+def origins_of(value: Value) -> tuple[Origin, ...]:
+    """Return the objects that a value may be; none for an immutable or a new one."""
+    return value.origins if isinstance(value, SymTuple | SymCollection | Unreadable) else ()
+
+
+def with_origins(value: Value, origins: tuple[Origin, ...], default: Default | None = None) -> Value:
+    """Return the same contents as another object. A `default` makes a dict a Counter or a defaultdict."""
+    if origins_of(value) == origins and default is None:
+        return value
+    # The dataclass is frozen, and its constructor does not take these two fields.
+    vars(found := copy(value)).update({"origins": origins, "default": default} if default else {"origins": origins})
+    return found
+
+
+def with_default(value: SymCollection, default: Default | None) -> SymCollection:
+    """Return a new dict with these entries: a plain one, a Counter or a defaultdict."""
+    found: SymCollection = with_origins(replace(value), (), default)
+    return found
+
+
+def tuple_of(*items: Value) -> SymTuple:
+    """Build a plain tuple."""
+    return SymTuple(tuple, items)
+
+
+def field_of(record: SymTuple, name: str) -> Value:
+    """Return a field of a symbolic named tuple, such as the `control` of a Packet."""
+    return record.items[record.kind._fields.index(name)]
+
+
+def key_of(entry: SymTuple) -> Value:
+    """Return the key of an item of a dict."""
+    return entry.items[0]
+
+
+def value_of(entry: SymTuple) -> Value:
+    """Return the value of an item of a dict."""
+    return entry.items[1]
+
+
+def is_vector(value: Value) -> bool:
+    """Return whether the value has one item for each process."""
+    return isinstance(value, SymCollection) and value.vector
+
+
+def is_array(value: Value) -> bool:
+    """Return whether the value is a NumPy array."""
+    return isinstance(value, SymCollection) and value.kind is np.ndarray
+
+
+def is_sequence(value: Value) -> bool:
+    """Return whether the value is a tuple or a list of known length."""
+    return isinstance(value, SymTuple) and issubclass(value.kind, tuple | list)
+
+
+def is_ordered(value: Value) -> bool:
+    """Return whether the value is a sequence of known length, or made of such sequences and of stored queues."""
+    return is_sequence(value) or (isinstance(value, SymCollection) and value.ordered)
+
+
+def is_process_set(value: Value) -> bool:
+    """Return whether the value is a set of processes."""
+    return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == smt.RANK for b in value.branches)
+
+
+def group_members(group_term: Term, kind: Any = frozenset) -> SymCollection:
+    """Return the processes of a group as a collection."""
+    p = smt.fresh(PROCESS)
+    return SymCollection(kind, (Branch((p,), MEMBER(group_term, p), smt.RANK(p)),), distinct=True)
+
+
+def is_a(value: Value, *kinds: Any) -> bool:
+    """Return whether the value is a collection of exactly one of these classes."""
+    return isinstance(value, SymTuple | SymCollection) and value.kind in kinds
+
+
+def describe(value: Value) -> str:
+    """Describe the value's type for an error message, as in "a tuple of length 2". An Unreadable raises its own."""
+    if isinstance(value, Unreadable):
+        raise value.error
+    if isinstance(value, Untracked):
+        raise value.error()
+    if isinstance(value, Term):
+        return "a truth value" if value.sort == BOOL else "a number"
+    if isinstance(value, SymTuple | SymCollection):
+        if is_array(value):
+            return "an array"
+        name = "collection" if value.kind is object else value.kind.__name__
+        if value.kind not in (tuple, list):
+            default = value.default if isinstance(value, SymCollection) else None
+            return f"a {default.kind.__name__ if default else name}"
+        size = f"length {len(value.items)}" if isinstance(value, SymTuple) else "varying length"
+        return f"a {name} with one item for each process" if is_vector(value) else f"a {name} of {size}"
+    if isinstance(value, Maybe | TruthOnly):
+        return f"{describe(value.value)} or None" if isinstance(value, Maybe) else "a value of varying type"
+    if isinstance(value, Transient | SymString):
+        return "a text" if isinstance(value, SymString) else value.noun
+    return repr(value) if value is None or isinstance(value, str) else getattr(value, "__name__", type(value).__name__)
+
+
+def components(value: Value) -> Iterator[Value]:
+    """Yield the value and all values inside it."""
+    yield value
+    for part in direct_parts(value):
+        yield from components(part)
+
+
+def direct_parts(value: Value) -> tuple[Value, ...]:
+    """Return the items or fields of a value; for a collection, one item for each branch."""
+    if isinstance(value, SymCollection):
+        return tuple(branch.item for branch in value.branches)
+    return value.items if isinstance(value, SymTuple) else (value.value,) if isinstance(value, Maybe) else ()
+
+
+def map_terms(value: Value, change: Callable[[Term], Term], of_origins: Callable[[Term], Term] | None = None) -> Value:
+    """Return the value with `change` applied to each of its terms; to those of its origins `of_origins`, if given."""
+    if isinstance(value, Term):
+        return change(value)
+    rename = of_origins or change
+    origins = tuple(Origin(rename(t), site, at and tuple(map(rename, at))) for t, site, at in origins_of(value))
+    if isinstance(value, SymTuple):
+        return with_origins(SymTuple(value.kind, tuple(map_terms(x, change, rename) for x in value.items)), origins)
+    if isinstance(value, SymCollection):
+        changed = (b._replace(test=change(b.test), item=map_terms(b.item, change, rename)) for b in value.branches)
+        return with_origins(replace(value, branches=tuple(changed)), origins, value.default)
+    if isinstance(value, Unreadable):
+        return with_origins(value, origins)
+    if isinstance(value, Maybe):
+        return Maybe(change(value.test), map_terms(value.value, change, rename))
+    if isinstance(value, SymString):
+        return SymString(value.words, tuple(map(change, value.tests)))
+    if isinstance(value, Transient) and not isinstance(value, FormattedString):
+        raise Unsupported(f"{value.noun} is kept in a collection", "keep numbers, tuples and sets there")
+    return TruthOnly(change(value.test)) if isinstance(value, TruthOnly) else value
+
+
+def terms_of(value: Value) -> list[Term]:
+    """Return all terms of a value's contents."""
+    found: list[Term] = []
+
+    def note(term: Term) -> Term:
+        found.append(term)
+        return term
+
+    map_terms(value, note, lambda term: term)
+    return found
+
+
+def substitute(value: Value, values: Mapping[Term, Term]) -> Value:
+    """Substitute terms for variables throughout the value."""
+    return map_terms(value, lambda term: smt.substitute(term, values))
+
+
+class Keys:
+    """The `kind` of the keys of a dict, which the set operators accept."""
+
+
+class Mixed:
+    """The `kind` of a collection whose class depends on a condition. It can be searched, or converted to a set."""
+
+
+def forget_indexes(value: Value, variables: Sequence[Term]) -> Value:
+    """Return the value without these variables in its origins. Its contents must not mention them."""
+    if isinstance(value, Maybe):
+        return Maybe(value.test, forget_indexes(value.value, variables))
+    if not variables or not isinstance(value, SymTuple | SymCollection | Unreadable):
+        return value
+    origins = value.origins
+    if any(x in term.free for one in origins for term in (one.test, *(one.indexes or ())) for x in variables):
+        origins = tuple(Origin(TRUE, one.site, None) for one in origins)
+    if isinstance(value, SymTuple):
+        value = SymTuple(value.kind, tuple(forget_indexes(item, variables) for item in value.items))
+    elif isinstance(value, SymCollection):
+        found = tuple(b._replace(item=forget_indexes(b.item, variables)) for b in value.branches)
+        value = with_default(replace(value, branches=found), value.default)
+    return with_origins(value, origins)

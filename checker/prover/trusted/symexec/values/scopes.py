@@ -1,0 +1,148 @@
+"""The scope of a running function, and the values that live only as long as it does.
+
+A `Scope` maps the variables of one call to their symbolic values. An `Exit` is a copy of them at a `return`, `break` or
+`continue`. The other classes are *transient* values, which code may use but may not store in a collection or an object:
+
+    lambda p: p.sender       Closure
+    queue.append             BoundMethod
+    (x for x in items)       OneShotIterator
+    f(*items)                StarArgument
+    clock[:k]                Slice
+
+A *slot* is a hidden variable with the contents of a mutable object, and a *site* is where objects are created (`heap`).
+"""
+
+from __future__ import annotations
+
+import ast
+from dataclasses import dataclass
+from types import FunctionType
+from typing import Any, NamedTuple
+
+from ...smt import terms as smt
+from ...smt.terms import Term
+from .. import values as sym
+from ..introspection.definitions import find_definition
+from ..introspection.names import Definition, assigned_names, mentioned_names
+from .heap import Site
+from .representation import Branch, SymCollection, Transient, Value
+
+CAUGHT_ERROR = sym.Opaque("an exception")
+YIELDED = "<yielded>"
+"""The hidden variable in which a generator function collects its items."""
+
+
+@dataclass
+class Scope:
+    """The variables of one call or comprehension. Reading a variable that holds an Unsupported error raises it.
+
+    The variables of a call include the slots of all mutable objects (see `heap`).
+    """
+
+    function: FunctionType
+    variables: dict[str, Value]
+    local_names: frozenset[str]
+    outer: Scope | None = None
+    captured: frozenset[str] = frozenset()
+    """The names that local functions and lambdas mention."""
+    iterators_before: int = 0
+    """The number of iterators that existed when the scope began. Only later ones can read its variables."""
+    is_comprehension: bool = False
+    test_path: Term | None = None
+    """While the test of an `if` or a `while` is evaluated, the path condition of that statement."""
+
+    @property
+    def memory(self) -> dict[str, Value]:
+        """The variables that hold the slots: those of the enclosing call."""
+        return self.outer.memory if self.is_comprehension and self.outer else self.variables
+
+    def find(self, name: str) -> Value:
+        """Return the value of a variable of this scope or an enclosing one; None if there is none."""
+        return self.variables.get(name) if name in self.local_names or not self.outer else self.outer.find(name)
+
+    def is_builtin(self, name: str) -> bool:
+        """Return whether no variable hides the built-in of this name."""
+        return self.is_global(name) and name not in self.function.__globals__
+
+    def is_global(self, name: str) -> bool:
+        """Return whether the name is no variable of a function."""
+        hidden = name in self.local_names or name in self.function.__code__.co_freevars
+        return not hidden and (self.outer is None or self.outer.is_global(name))
+
+
+class Exit(NamedTuple):
+    """A `return`, `continue` or `break`, with its path condition, the variables at that time, and the result."""
+
+    kind: type[ast.stmt]
+    test: Term
+    variables: dict[str, Value]
+    value: Value = None
+
+
+@dataclass(eq=False)
+class Closure(Transient):
+    """A lambda or a local function."""
+
+    node: Definition
+    scope: Scope
+    defaults: dict[str, Value]
+
+    def reads_only_parameters(self) -> bool:
+        """Return whether the function reads no variable that may change: only globals, and parameters with numbers."""
+        scope, names = self.scope, set(mentioned_names(self.node))
+        assigned = assigned_names(ast.iter_child_nodes(find_definition(scope.function)))
+        local = [name for name in names if name in scope.local_names]
+        is_steady = all(isinstance(scope.variables.get(name), Term) and name not in assigned for name in local)
+        return is_steady and not self.defaults and (scope.outer is None or all(map(scope.outer.is_global, names)))
+
+
+@dataclass(eq=False)
+class BoundMethod(Transient):
+    """A function with its `self`; the method of a built-in collection is given by name."""
+
+    function: Any
+    receiver: Value
+
+
+@dataclass(eq=False)
+class OneShotIterator(Transient):
+    """An iterator. Its items are computed eagerly, so it is `spent` once it is used or what it may read changes."""
+
+    items: Value
+    depth: int
+    """The number of symbolic loops around its creation. In a deeper one, it would be used many times."""
+    sites_before: int
+    """The number of sites (see `heap`) at its creation. It may read the objects of any of them."""
+    spent: bool = False
+    reads: frozenset[Site] = frozenset()
+    """The ancestors of the objects that Python may read while it yields the items."""
+    noun = "an iterator"
+
+
+@dataclass(eq=False)
+class StarArgument(Transient):
+    """The argument `*items`, where the number of items is unknown."""
+
+    items: SymCollection
+    noun = "an unknown number of arguments"
+
+
+@dataclass(eq=False)
+class Slice(Transient):
+    """The value `vector[start:stop]`, followed by the items `then`."""
+
+    vector: SymCollection
+    start: Term | None
+    stop: Term | None
+    then: tuple[Value, ...] = ()
+    noun = "a slice of a tuple over the processes"
+
+    def items(self) -> SymCollection:
+        """Return the items, without their order."""
+        p = smt.fresh(smt.PROCESS)
+        start, stop = (
+            smt.ite(smt.lt(end, smt.ZERO), smt.arithmetic("+", smt.PROCESS_COUNT, end), end)
+            for end in (self.start or smt.ZERO, self.stop or smt.PROCESS_COUNT)
+        )
+        inside = Branch((p,), smt.and_(smt.lt(start, smt.RANK(p)), smt.le(smt.RANK(p), stop)), self.vector.at(p))
+        return SymCollection(self.vector.kind, (inside, *sym.branches(sym.tuple_of(*self.then))))
