@@ -72,7 +72,8 @@ class Recorder:
         self.found: dict[HolderFacts, None] = {}
         """The recorded states and copies, in the order in which they are reached."""
         self.disordered = 0
-        state, packet = frozenset({"process", "state", "past"}), frozenset({"packet", "past"})
+        state = frozenset({"process", "state", "past"})
+        packet = frozenset({"packet", "past"})
         self.properties = (
             UserProperty("every state", "state", state, self._record_state),
             UserProperty("every copy", "packet", packet, self._record_copy),
@@ -220,7 +221,8 @@ def _confirm_wrong_fact(
     without the redundant one."""
     from precede.proofs.minimality.minimal_facts import FactMinimiser
 
-    minimiser, stored = FactMinimiser(held.cut, result.more, deadline), held.facts & frozenset(held.cut.candidate_facts)
+    minimiser = FactMinimiser(held.cut, result.more, deadline)
+    stored = held.facts & frozenset(held.cut.candidate_facts)
     if what == REDUNDANT:
         if minimiser.find_violation((stored | held.cut.required) - {fact}) is not None:
             raise AssertionError(f"{fact} is not redundant in {held}")

@@ -1,4 +1,14 @@
-"""The result of `precede minimal`, as text and as JSON."""
+"""The result of `precede minimal`, as text and as JSON. minimality.py fills it in.
+
+That command compares the metadata that a model stores with the smallest set that suffices for causal order. A fact is
+*missing* if it is in the smallest set and the model lacks it, and *redundant* if the model stores it without need.
+
+Terms:
+
+- A *fact* ((k, t), d) says that message t of process k must still reach process d.
+- A *holder* of facts is the state of a process, or a *copy*: a message on its way to one destination.
+- A `Cut` is the causal past of a holder as a run of its own, and a *continuation* adds sends and deliveries to it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,14 @@
-"""Converts causal pasts to runs of their own, and compares them up to symmetry."""
+"""Converts the causal past of a state or a packet into a small run of its own, a `Cut`, for `precede minimal`.
+
+minimality.py asks Z3, for each past, which metadata is needed to keep causal order however the run goes on. Many pasts
+differ only in the numbers of the processes: "1 has sent to 2" and "3 has sent to 1". `canonicalise` gives such pasts
+the same key, so that Z3 is asked once. The last functions describe a past, and a way to continue it, in words.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *fact* ((k, t), d) says that message t of process k must still reach process d.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +30,8 @@ Permutation = tuple[int, ...]
 def cut_of_state(processes: int, at: int, past: Past) -> Cut:
     """Convert the past of a state of process `at` to a run of its own."""
     sends = (
-        (s.id, SentMessage(s.message.dests, frozenset(b.id for b in s.past.sent), s.past.delivered)) for s in past.sent
+        (s.id, SentMessage(s.message.dests, frozenset(send.id for send in s.past.sent), s.past.delivered))
+        for s in past.sent
     )
     return Cut(processes, at, frozenset(sends), past.delivered)
 

@@ -1,8 +1,12 @@
-"""Builds the traces that refute claims of the papers, by executing each refuting run on the Python model.
+"""Builds the traces that refute false statements (*claims*) of the papers, so that the user can replay them.
 
-If Z3's model of a refutation in `precede.proofs` is itself a run of the algorithm, that run is used. Otherwise the
-trace is the shortest counterexample that `precede check` finds with the arguments of the refutation. A claim is a
-statement of a paper. GK-9b is the reading (interpretation) in which a receipt chooses its dependency.
+A refutation in `precede.proofs` is a formula that Z3 satisfies. If Z3's solution is itself a run of the algorithm, this
+module executes that run on the Python model. Otherwise it takes the shortest counterexample that `precede check` finds
+with the arguments that the refutation names. Either way, it replays the trace and confirms that the claim is false at
+its end.
+
+A *reading* is one interpretation of an ambiguous step of a paper. Under the reading GK-9b of Gambhire and
+Kshemkalyani's algorithm, a receipt chooses the earlier event on which it depends.
 """
 
 from __future__ import annotations
@@ -64,7 +68,8 @@ def _execute_z3_run(problem: Problem, steps: tuple[Step, ...]) -> Trace:
     """Execute the run from Z3's model on the Python model, and record it."""
     from precede.checker.core.semantics.explanations import explain_violation
 
-    run, schedule = Run(problem.calls, problem.bounds), to_schedule(problem, steps)
+    run = Run(problem.calls, problem.bounds)
+    schedule = to_schedule(problem, steps)
     for event in schedule:
         run.apply(event)
     property = problem.properties[0]

@@ -146,7 +146,7 @@ UPDATES = {
         ),
         HAS_DELIVERY: lambda q, *x: or_(
             HAS_DELIVERY(q, *x),
-            and_(eq(q, ME), or_(DELIVERY_BEFORE(SENDER, NUMBER, *x), smt.all_equal(x, network_axioms.THIS))),
+            and_(eq(q, ME), or_(DELIVERY_BEFORE(SENDER, NUMBER, *x), smt.all_equal(x, network_axioms.THIS_COPY))),
         ),
     },
 }

@@ -90,7 +90,9 @@ def test_each_step_of_a_run_is_a_transition(model, options):
                 if s in (DEST, CLOCK, COUNT_TO, axioms.TRANSMITTER) or s.name.startswith("all control")
             }
             interpretation.tables |= before.tabulate_state() | immutable_tables
-            if traffic.second_copies and taken.taken:  # the control information of THIS is that of the packet at hand
+            if (
+                traffic.second_copies and taken.taken
+            ):  # the control information of THIS_COPY is that of the packet at hand
                 this = (*taken.taken.message, event.process)
                 tabulate(protocol.control, taken.taken.packet.control, "all control", interpretation.tables,
                          tuple(zip(this, axioms.COPY_SORTS, strict=True)))  # fmt: skip

@@ -1,10 +1,12 @@
-"""Proves a model correct by induction, with an inductive invariant that is inferred automatically.
+"""Guesses an inductive invariant for a model. A wrong guess can only leave a property open: `prover.trusted` checks it.
 
-`theorem.prove_model` is the entry point, and `strategies` chooses the theories to try. A theory has axioms, invariant
-templates, verification conditions, and a way to sample runs that filter the templates:
+`theorem.prove_model` drives a proof, and `outcome` and `report` present its result. `strategies` chooses what to try. A
+*strategy* samples random runs, keeps the candidates from its *templates* that are true in them, and searches among
+those with Z3. Each has a package or module, named after its theory in `trusted/theories`:
 
-- `base`: causal pasts as counters, for direct models (no buffers, relays or signals); also the Houdini search.
-- `weak_order`: semantic order, and other orders weaker than causal order.
-- `network`: the global state of a model that is not direct.
-- `ghost_counters`: models whose signals carry counters or a token.
+- `base`: models without buffers, relays or control messages; also the parts that all strategies share.
+- `weak_order`: such models that keep a weaker order than causal order.
+- `network`: models with buffers, relays or control messages.
+- `ghost_counters`: models whose control messages carry counters or a token.
+- `order_free`: a user's properties of a model that does not keep causal order.
 """

@@ -1,4 +1,17 @@
-"""The proof strategy for properties that hold in whatever order packets arrive."""
+"""The proof strategy for a user's properties that hold in whatever order packets arrive.
+
+It is the last resort for a model with buffers, relays or signals that does not keep causal order. Its theory
+(trusted/theories/order_free.py) knows no causal pasts, so the usual templates do not apply. Besides the user's hints it
+tries two kinds of candidates, which often show that the code raises no error: "count[k] >= 0" and "seen has k".
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- A *hint* is a candidate for the invariant that the user has written.
+"""
 
 from __future__ import annotations
 

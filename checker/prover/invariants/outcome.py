@@ -1,8 +1,14 @@
-"""The result of `precede prove MODEL`, and its rendering as text and as JSON.
+"""The result of `precede prove MODEL`, and its JSON form. theorem.py fills it in, and report.py formats it as text.
 
-A proof is an inductive invariant, a list of conjuncts, whose verification conditions Z3 has proved. A copy is a message
-to one destination. A hint is a candidate conjunct from the user. The verdict "open" means neither proved nor refuted,
-and "outside the subset" means that the prover cannot translate the model's Python code.
+The verdict is "proved", "violated" (with a counterexample), "open" (neither), or "outside the subset" (the prover
+cannot translate the model's Python code). A proof is an inductive invariant, a list of conjuncts, whose verification
+conditions Z3 has proved.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A *hint* is a candidate for the invariant that the user has written.
 """
 
 from __future__ import annotations
@@ -160,7 +166,9 @@ class Outcome(JobResult):
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede prove MODEL --json`."""
-        loaded, outside, trace = self.question.calls.loaded, self.outside, self.trace
+        loaded = self.question.calls.loaded
+        outside = self.outside
+        trace = self.trace
         return THEOREM.document(
             model=loaded.name,
             readings=loaded.readings,

@@ -1,19 +1,24 @@
-"""Chooses the proof strategies to try for a model, in order, and defines the main ones.
+"""Chooses the proof strategies to try for a model, best first. theorem.py tries them until one succeeds.
 
-A strategy pairs a theory with its sampling and its invariant search. A direct model has no buffers, relays or signals.
-A theory is a set of axioms and verification conditions; an encoding is the model translated into formulas. Signals are
-control messages. A candidate is a guessed conjunct of the invariant; a hint is a candidate from the user.
-
-The strategies that apply are tried in this order:
+A strategy pairs a theory with a way to guess its invariants. Those that apply come in this order:
 
 - `GhostCounterStrategy`, if signals wait, carry vectors or pass a token;
 - `DeltaStrategy`, if copies carry only differences from the previous copy of their FIFO channel;
 - `EventClockStrategy`, if a clock also advances at deliveries;
-- the general one: `NetworkStrategy` for a model that is not direct, else `WeakOrderStrategy` or
-  `CausalPastStrategy`.
+- the general one: `NetworkStrategy` for a model that is not direct, else `WeakOrderStrategy` or `CausalPastStrategy`.
 
-All but `WeakOrderStrategy` assume causal order. If the problem lacks that property, they prove it as a lemma; a direct
-model gets `WeakOrderStrategy` before them, and any other `OrderFreeStrategy` after them.
+All of these but `WeakOrderStrategy` assume causal order. If the user has not asked for that property, they prove it as
+a lemma. A direct model then gets `WeakOrderStrategy` before them, and any other `OrderFreeStrategy` after them.
+
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- The *encoding* is the model translated into formulas; for a model with buffers, relays or control messages, a
+  *protocol*.
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *hint* is a candidate for the invariant that the user has written.
 """
 
 from __future__ import annotations
@@ -48,9 +53,11 @@ from .weak_order.strategy import WeakOrderStrategy
 
 
 def choose_strategies(
-    problem: Problem, hints: Sequence[UserProperty], on_progress: Callable[[str], None],
+    problem: Problem,
+    hints: Sequence[UserProperty],
+    on_progress: Callable[[str], None],
     may_keep_causal_order: Callable[[], bool] = lambda: True,
-) -> Iterator[Strategy[Any] | Unsupported]:  # fmt: skip
+) -> Iterator[Strategy[Any] | Unsupported]:
     """Yield the strategies that fit the model, best first; an Unsupported error for one whose translation fails.
 
     `may_keep_causal_order` is asked before CausalOrder is tried as a lemma. If it says no, there may be no strategy.

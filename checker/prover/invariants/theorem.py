@@ -1,11 +1,21 @@
-"""Drives the proof of a model for any number of processes. The verdict is proved, violated, open or unsupported.
+"""Drives the proof of a model for any number of processes: `prove_model` is the entry point of `precede prove MODEL`.
 
-It model-checks a small bound, then tries each strategy: sample runs, infer an invariant, recheck it without Z3, and
-test the result in long runs. For properties that stay open, it searches larger runs, then long runs, for a
-counterexample.
+`_ProofAttempt.run` goes through these stages:
 
-Most theories assume causal order. If that is not among the properties, it is a *lemma*: it must be proved before them,
-but it gets no verdict, and its failure only leaves them open.
+1. Model-check a small bound, to find simple bugs first.
+2. For each strategy (strategies.py): sample runs, and let it propose an invariant to trusted/proof_checker.py.
+3. Test what the checker has accepted, without Z3: the invariant in all runs within the bound, and the properties in
+   long runs. These tests can withdraw a proved property, and never add one.
+4. For the properties that stay open, search larger runs for a counterexample.
+
+Terms:
+
+- Most theories assume causal order. If the user has not asked for it, it is a *lemma*: it is proved first, but it gets
+  no verdict, and its failure only leaves the other properties open.
+- A *hint* is a candidate for the invariant that the user has written.
+- *Bookkeeping* is the fields of a model's state on which no step depends, such as statistics. The first attempt leaves
+  them out of the formulas.
+- A *copy* is a message on its way to one destination, and a *signal* is a control message.
 """
 
 from __future__ import annotations
@@ -81,17 +91,24 @@ def load_hints(problem: Problem, hints: Sequence[Any]) -> list[UserProperty]:
     """Load hints given as functions or as names such as file.py:function. Raises UsageError for other names."""
     found = []
     calls = problem.calls
-    for hint in select_properties(hints, calls.model, calls.loaded.name, beside=problem.properties) if hints else ():
-        if isinstance(hint, str):
-            raise UsageError(f"--hint {hint}: give path/to/file.py:function, or write --property {hint}")
-        found.append(hint)
+    if hints:
+        for hint in select_properties(hints, calls.model, calls.loaded.name, beside=problem.properties):
+            if isinstance(hint, str):
+                raise UsageError(f"--hint {hint}: give path/to/file.py:function, or write --property {hint}")
+            found.append(hint)
     return found
 
 
 def prove_model(
-    problem: Problem, hints: Sequence[UserProperty] = (), *, seeds: int = 3, effort: int = 1,
-    seconds: float | None = None, on_text: Callable[[str], None] = lambda text: None, may_lower_sends: bool = False,
-) -> Outcome:  # fmt: skip
+    problem: Problem,
+    hints: Sequence[UserProperty] = (),
+    *,
+    seeds: int = 3,
+    effort: int = 1,
+    seconds: float | None = None,
+    on_text: Callable[[str], None] = lambda text: None,
+    may_lower_sends: bool = False,
+) -> Outcome:
     """Prove the problem's properties, and CausalOrder if the model claims it, for any number of processes and messages.
 
     No other property gets a verdict, except a hint that is violated. The problem's bound applies to the explorations
@@ -160,12 +177,21 @@ class _ProofAttempt:
     """Fills in an outcome. Nothing counts as proved before the last check has passed."""
 
     def __init__(
-        self, outcome: Outcome, hints: Sequence[UserProperty], effort: int, deadline: float | None,
+        self,
+        outcome: Outcome,
+        hints: Sequence[UserProperty],
+        effort: int,
+        deadline: float | None,
         on_text: Callable[[str], None],
-    ) -> None:  # fmt: skip
-        self.outcome, self.problem, self.hints = outcome, outcome.question, hints
-        self.effort, self.deadline, self.on_text = effort, deadline, on_text
-        self.loaded, self.bounds = self.problem.calls.loaded, self.problem.bounds
+    ) -> None:
+        self.outcome = outcome
+        self.problem = outcome.question
+        self.hints = hints
+        self.effort = effort
+        self.deadline = deadline
+        self.on_text = on_text
+        self.loaded = self.problem.calls.loaded
+        self.bounds = self.problem.bounds
         self.bookkeeping = Bookkeeping(is_enabled=False)
         self.is_lemma_refuted: bool | None = None
         """Whether model checking has found a violation of CausalOrder as a lemma; None until it has been asked."""
@@ -203,15 +229,7 @@ class _ProofAttempt:
             if first is None and (obstacle := next(strategies, None)):  # no proof can follow: report why
                 self._try_strategy(obstacle)
                 return
-            encoding = first and first.encoding
-            has_second_copies = isinstance(encoding, SymbolicProtocol) and encoding.traffic.second_copies
-            if may_lower_sends and (has_second_copies or self.bounds.crashes):
-                self._lower_sends()
-                bounded = self._model_check(self.problem, properties, RELAY_STATE_LIMIT)
-                if _has_hit_state_limit(bounded):
-                    self._lower_sends()
-            if _has_hit_state_limit(bounded):
-                bounded = self._model_check(self.problem, properties)
+            bounded = self._continue_large_check(bounded, properties, first, may_lower_sends)
         self._record_bounded_check(bounded)
         if not outcome.holds_within_bound:
             return
@@ -222,6 +240,23 @@ class _ProofAttempt:
             self._search_counterexample()
         if outcome.proved and not outcome.violated and not outcome.stopped:
             self._search_blocked_sender()
+
+    def _continue_large_check(
+        self,
+        bounded: CheckOutcome,
+        properties: Sequence[str | UserProperty],
+        strategy: Strategy[Any] | None,
+        may_lower_sends: bool,
+    ) -> CheckOutcome:
+        """Finish a check that has hit its state limit: with fewer sends if relays or crashes are the cause."""
+        encoding = strategy and strategy.encoding
+        has_second_copies = isinstance(encoding, SymbolicProtocol) and encoding.traffic.second_copies
+        if may_lower_sends and (has_second_copies or self.bounds.crashes):
+            self._lower_sends()
+            bounded = self._model_check(self.problem, properties, RELAY_STATE_LIMIT)
+            if _has_hit_state_limit(bounded):
+                self._lower_sends()
+        return self._model_check(self.problem, properties) if _has_hit_state_limit(bounded) else bounded
 
     def _all_strategies(self) -> Iterator[Strategy[Any] | Unsupported]:
         """Yield the strategies for the model without its bookkeeping, and then with it: an invariant may need it."""
@@ -261,11 +296,12 @@ class _ProofAttempt:
         """Return whether a property or a hint reads a field that was taken for bookkeeping; it is tracked from now."""
         try:
             with suppress(Unsupported):
-                for item in (*self.problem.properties, *self.hints) if self.bookkeeping.untracked else ():
-                    if not isinstance(item, str):
-                        strategy.translate_property(item)
-                    elif item == "Minimality" and self.problem.calls.has_facts():
-                        user_properties.minimality_conjuncts(self.loaded.model, strategy.encoding)
+                if self.bookkeeping.untracked:
+                    for item in (*self.problem.properties, *self.hints):
+                        if not isinstance(item, str):
+                            strategy.translate_property(item)
+                        elif item == "Minimality" and self.problem.calls.has_facts():
+                            user_properties.minimality_conjuncts(self.loaded.model, strategy.encoding)
         except FieldIsUsed as error:
             self.bookkeeping.used |= error.fields
             return True
@@ -275,11 +311,11 @@ class _ProofAttempt:
         """Copy the result of model checking into the outcome. Only `holds_within_bound` lets a proof begin."""
         outcome, result = self.outcome, bounded.result
         outcome.sending = result.sending
-        for one in result.properties:
-            outcome.evaluated_within_bound[one.name] = one.evaluated or 0
-            outcome.skipped_within_bound[one.name] = one.skipped
+        for checked in result.properties:
+            outcome.evaluated_within_bound[checked.name] = checked.evaluated or 0
+            outcome.skipped_within_bound[checked.name] = checked.skipped
         if result.verdict == Verdict.VIOLATED:
-            outcome.violated = [one.name for one in result.properties if one.verdict == Verdict.VIOLATED]
+            outcome.violated = [checked.name for checked in result.properties if checked.verdict == Verdict.VIOLATED]
             outcome.trace, outcome.violation_code = bounded.trace, result.exit_code
         elif result.verdict == Verdict.HOLDS:
             outcome.holds_within_bound = True
@@ -370,7 +406,8 @@ class _ProofAttempt:
             if name in outcome.names:
                 shrinker = Shrinker(self.loaded, name, lambda: False, self.on_text)
                 shortest = shrinker.shrink(shrinker.replay(bounds, schedule))
-                outcome.violated, outcome.trace = [name], record_found_run(self.loaded, shortest, name, "precede prove")
+                outcome.violated = [name]
+                outcome.trace = record_found_run(self.loaded, shortest, name, "precede prove")
                 return False
         return True
 
@@ -380,10 +417,8 @@ class _ProofAttempt:
         requirements = translate_requirements(self.problem, self.hints, strategy.encoding, strategy.is_weak_order)
         search = strategy.create_search(samples, requirements.hints, self.effort, self.deadline)
         checker = ProofChecker(self.problem, requirements, search.solver, outcome.seeds)
-        outcome.notes, outcome.lemmas = (
-            strategy.notes,
-            [*strategy.lemmas, *sorted(strategy.encoding.translation.hypotheses)],
-        )
+        outcome.notes = strategy.notes
+        outcome.lemmas = [*search.conditions.lemmas, *sorted(strategy.encoding.translation.hypotheses)]
         outcome.lost, outcome.guessed = search.dropped, search.candidates()
         queries: dict[Condition, Query] = {}
         try:
@@ -392,7 +427,8 @@ class _ProofAttempt:
                 proved = checker.conclude()
         except InvalidProof as error:
             outcome.stopped, proved = f"{error}; {INTERNAL_ERROR}", []
-        outcome.conditions, outcome.hard = len(outcome.uses), len(outcome.uses.keys() & checker.hard)
+        outcome.conditions = len(outcome.uses)
+        outcome.hard = len(outcome.uses.keys() & checker.hard)
         outcome.queries = list(queries.values())
         order = [*search.candidates(), *checker.invariant]
         return proved, sorted(set(checker.invariant), key=order.index)
@@ -426,7 +462,12 @@ class _ProofAttempt:
         def holds(holder: str, **subject: Any) -> bool:
             interpretations = strategy.build_interpretations(**subject)
             self.outcome.explored += 1
-            return all(x.evaluate(c.formula) for x in interpretations for c in conjuncts if c.holder == holder)
+            return all(
+                sample.evaluate(conjunct.formula)
+                for sample in interpretations
+                for conjunct in conjuncts
+                if conjunct.holder == holder
+            )
 
         error_text = f"the invariant that Z3 proved is false in a run; {INTERNAL_ERROR}"
         for is_true in strategy.check_global_states(conjuncts, self.outcome.global_sends):

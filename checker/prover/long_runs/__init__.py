@@ -1,6 +1,12 @@
-"""Tests the properties of a theorem, proved or open, in long concrete runs.
+"""Tests the properties of a theorem, proved or open, in long runs of the Python model.
 
-The runs share no code with symbolic execution, the theories or Z3.
+A bug in the prover could hide a bug of the model that shows only after 1,000 messages, or with 50 processes. These runs
+are a safety net against that, and share no code with symbolic execution, the theories or Z3. For a property that stays
+open, they often find the counterexample.
+
+`run_long` is the entry point. `model_code` finds the constants in the model's code, and `workloads` plans traffic that
+exceeds them. `simulator` executes each run, `monitor` checks the properties, and `coverage` notes the lines that never
+ran. `result` has the outcome, and `counterexample` turns a violation into a trace.
 """
 
 from __future__ import annotations
@@ -26,9 +32,12 @@ CALL_GRACE_SECONDS = 10.0
 
 
 def run_long(
-    calls: ModelCalls, properties: Sequence[str | UserProperty], effort: float = 1,
-    on_progress: Callable[[str], None] = lambda text: None, unproved: Collection[str] = (),
-) -> LongRuns:  # fmt: skip
+    calls: ModelCalls,
+    properties: Sequence[str | UserProperty],
+    effort: float = 1,
+    on_progress: Callable[[str], None] = lambda text: None,
+    unproved: Collection[str] = (),
+) -> LongRuns:
     """Check provable properties in long runs, under the load, the channel and the kind of crashes of `calls`.
 
     The first violation ends the work, unless its property is named in `unproved`: then the runs go on with the other
@@ -66,14 +75,21 @@ class _OverBudget(Exception):
 
 
 def _execute(
-    workload: Workload, calls: ModelCalls, properties: Sequence[str | UserProperty], on_progress: Callable[[str], None],
+    workload: Workload,
+    calls: ModelCalls,
+    properties: Sequence[str | UserProperty],
+    on_progress: Callable[[str], None],
     result: LongRuns,
-) -> RunSize:  # fmt: skip
+) -> RunSize:
     """Execute one run, add it to the result, and return its size."""
-    started, stopped, violated = time.thread_time(), None, None
+    started = time.thread_time()
+    stopped = None
+    violated = None
 
     def size() -> RunSize:
-        messages, steps, crashes = len(run.monitor.messages), len(run.schedule), len(run.monitor.down)
+        messages = len(run.monitor.messages)
+        steps = len(run.schedule)
+        crashes = len(run.monitor.down)
         return RunSize(workload.name, workload.processes, messages, steps, run.backlog, stopped, violated, crashes)
 
     def poll() -> None:

@@ -1,4 +1,9 @@
-"""Turns a long run that violates a property, or ends in an exception, into a trace on the reference semantics."""
+"""Turns a long test run that violates a property, or ends in an exception, into a trace that the user can replay.
+
+The long runs use a fast simulator of their own (simulator.py), which records only a *schedule*: the list of events.
+This module executes that schedule again on the reference semantics (`core.semantics.Run`), and confirms the violation
+there. A run that is too long for a trace is reported without one.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Finds the lines of a model that no long run executes."""
+"""Finds the lines of a model that no long test run executes, with `sys.settrace`.
+
+The long runs cross-check a proof. The report lists these lines, so that the user sees which code they did not test.
+"""
 
 from __future__ import annotations
 

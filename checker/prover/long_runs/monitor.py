@@ -1,7 +1,16 @@
-"""A runtime monitor for long runs. Sets of messages are bit masks, so a step stays cheap after thousands of sends.
+"""Checks the properties along one long test run. The simulator (simulator.py) reports each event to the `Monitor`.
 
-Bit i of a mask stands for the i-th message of the run. A `Sent` is a message with the causal past of its send. Under
-semantic order a message waits only for the messages on which its send is declared to depend.
+Sets of messages are bit masks, so that a step stays cheap after thousands of sends: bit i stands for the i-th message
+of the run. For example, a delivery at p violates causal order if the message's `predecessors & undelivered[p]` is not
+0. Minimality and some of the user's properties need whole causal pasts, which are large, and so are checked at only
+some steps.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Sent` is a message with the causal past of its send.
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
 """
 
 from __future__ import annotations
@@ -31,11 +40,17 @@ class Violation(Exception):
     """A run violates `item`; `str(error)` says how. The other arguments are those of a `Counterexample`."""
 
     def __init__(
-        self, item: str | UserProperty, explanation: str, process: int | None = None, message: Message | None = None,
+        self,
+        item: str | UserProperty,
+        explanation: str,
+        process: int | None = None,
+        message: Message | None = None,
         loop: int | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         super().__init__(explanation)
-        self.item, self.process, self.loop = item, process, loop
+        self.item = item
+        self.process = process
+        self.loop = loop
         self.message: MessageId | None = (message.sender, message.number) if message else None
 
     @property
@@ -73,10 +88,16 @@ class Monitor:
     """
 
     def __init__(
-        self, model: Any, call: Callable[..., Any], processes: range, properties: Sequence[str | UserProperty],
+        self,
+        model: Any,
+        call: Callable[..., Any],
+        processes: range,
+        properties: Sequence[str | UserProperty],
         cuts_sends: bool = False,
-    ) -> None:  # fmt: skip
-        self._model, self._call, self._cuts_sends = model, call, cuts_sends
+    ) -> None:
+        self._model = model
+        self._call = call
+        self._cuts_sends = cuts_sends
         self.down: set[int] = set()
         self._sent_by = dict.fromkeys(processes, 0)
         self._delivered_somewhere = 0
@@ -86,7 +107,8 @@ class Monitor:
         self._next_sample = 0.0
         self.evaluated = dict.fromkeys(map(property_name, properties), 0)
         """For each property, how many deliveries, waits, states or copies could have violated it."""
-        self.judged_signals, self.skipped_signals = Counter[str](), Counter[str]()
+        self.judged_signals = Counter[str]()
+        self.skipped_signals = Counter[str]()
         """For each property of packets, the signals to which it could be applied, and the others."""
         self.messages: list[Message] = []
         self._records: dict[Message, _Record] = {}
@@ -101,7 +123,9 @@ class Monitor:
 
     def on_send(self, message: Message, step: Step) -> None:
         """Record a new message."""
-        p, index, sent = message.sender, len(self.messages), None
+        p = message.sender
+        index = len(self.messages)
+        sent = None
         if index == MAX_PAST:
             self._sampled = []
         if self._sampled:
@@ -213,12 +237,13 @@ class Monitor:
             owed = self._owed(name)
             copies = sum((mask & owed).bit_count() for mask in self._addressed.values())
             new_copies, self._judged[name] = max(0, copies - self._judged[name]), copies
-            for p, mask in self.undelivered.items() if self._checks(name, new_copies) else ():
-                if mask & owed:
-                    message = self._oldest(mask & owed)
-                    others = ", which another process has delivered" if name == "Agreement" else ""
-                    explanation = f"{why}, and process {p} never delivers {_label(message)}{others}"
-                    raise Violation(name, explanation, p, message, loop)
+            if self._checks(name, new_copies):
+                for p, mask in self.undelivered.items():
+                    if mask & owed:
+                        message = self._oldest(mask & owed)
+                        others = ", which another process has delivered" if name == "Agreement" else ""
+                        explanation = f"{why}, and process {p} never delivers {_label(message)}{others}"
+                        raise Violation(name, explanation, p, message, loop)
 
     def _deliver(self, p: int, message: Message, step: Step) -> None:
         record = self._get_record(message)
@@ -247,7 +272,9 @@ class Monitor:
 
     def _check(self, item: str | UserProperty, p: int, step: Step) -> None:
         """Check Minimality (the only built-in `item`) or a user's property on the step's new state and packets."""
-        copies = [(one, self._get_record(one.message).sent) for one in step.packets if isinstance(one, Packet)]
+        copies = [
+            (packet, self._get_record(packet.message).sent) for packet in step.packets if isinstance(packet, Packet)
+        ]
         if isinstance(item, str):
             self._check_minimality(p, step.state, copies)
         elif item.kind == "state":

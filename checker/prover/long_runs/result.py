@@ -1,4 +1,8 @@
-"""The result of the long runs."""
+"""The result of the long test runs of a theorem: how large each run became, what it left untested, and any violation.
+
+`precede prove` prints it below the proof, with one line for each run, and as the JSON field `long_runs`. A *workload*
+is a pattern of traffic (workloads.py), and a *signal* is a control message.
+"""
 
 from __future__ import annotations
 

@@ -44,7 +44,8 @@ class Simulator:
         self._channel_rule, self._poll = calls.channel_rule, poll
         self.processes, self.random = range(1, processes + 1), Random(processes)
         self.monitor = Monitor(self.model, self._call, self.processes, properties, calls.bounds.cuts_sends)
-        self._cuts_sends, self._last_packets = calls.bounds.cuts_sends, dict[int, Sequence[Packet | Signal]]()
+        self._cuts_sends = calls.bounds.cuts_sends
+        self._last_packets = dict[int, Sequence[Packet | Signal]]()
         self.schedule: list[Event] = []
         self.delayed: set[Channel] = set()
         self.reversing: set[int] = set()
@@ -98,7 +99,8 @@ class Simulator:
         last = sorted(self._last_packets[p], key=lambda packet: packet.to) if self._cuts_sends else []
         share, cut = self.random.choice((0.5, 1)), 0
         for to in sorted({packet.to for packet in last}):
-            positions, queue = [i for i, packet in enumerate(last) if packet.to == to], self._inboxes[to][p]
+            positions = [i for i, packet in enumerate(last) if packet.to == to]
+            queue = self._inboxes[to][p]
             tail = queue[-len(positions) :]
             is_in_transit = list(map(id, tail)) == [id(last[i]) for i in positions]
             if is_in_transit and self.random.random() < share:

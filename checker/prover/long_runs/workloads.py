@@ -40,7 +40,8 @@ def plan_workloads(constants: Collection[int]) -> list[Workload]:
     def beyond_constants(limit: int) -> int:
         return max((constant for constant in constants if constant <= limit), default=0) + MARGIN
 
-    backlog, exchanges = beyond_constants(MAX_BACKLOG), beyond_constants(MAX_STREAM)
+    backlog = beyond_constants(MAX_BACKLOG)
+    exchanges = beyond_constants(MAX_STREAM)
     traceable = max(beyond_constants(MAX_SENDS - MARGIN), MESSAGES)
     long_dialogue = partial(dialogue, messages=max(exchanges, MESSAGES), marks=constants)
     workloads = [
@@ -73,7 +74,8 @@ def stream(run: Simulator, messages: int) -> Sends:
 
 def random_traffic(run: Simulator, messages: int) -> Sends:
     """Send at random among the lowest and the highest processes, while a changing set of channels is delayed."""
-    random, active = run.random, sorted({*run.processes[:3], *run.processes[-4:]})
+    random = run.random
+    active = sorted({*run.processes[:3], *run.processes[-4:]})
     for number in range(messages):
         if number % 12 == 0:  # delays last long enough for a causal chain to overtake them
             run.delayed = {(p, q) for p in active for q in active if random.random() < 0.2}

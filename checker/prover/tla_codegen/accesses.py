@@ -1,4 +1,20 @@
-"""Formats a read of a stored value as a TLA+ expression."""
+"""Formats a read of a stored value as a TLA+ expression.
+
+The prover's formulas encode a nested value as flat SMT functions, whereas in TLA+ it has
+the same structure as in Python. So each function application must be turned back into an access. At process i:
+
+    state.clock(k)     becomes   clock[i][k]
+    state.seen(k, t)   becomes   <<k, t>> \\in seen[i]
+
+Terms:
+
+- A *shape* is the inferred type of a stored value: a `Scalar`, a `Vector` with an item for each process, `Fields` of a
+  tuple or record, or the `Entries` of a set, dict or queue.
+- Three kinds of `Fields` are special: `Maybe` is a value or None, `Words` is one of several strings, and `Padded` is a
+  vector with an unused item 0.
+- A *path* is the dotted name of a part of a value, such as `state.clock`. It is also the name of its function.
+- The *key* of an entry is the tuple of its scalars, by which the functions identify it.
+"""
 
 from __future__ import annotations
 

@@ -1,11 +1,15 @@
-"""Formats symbolic values and SMT terms as TLA+ expressions, and lays them out in lines.
+"""Formats symbolic values and SMT terms as TLA+ definitions.
 
-The formulas encode a stored value as SMT functions (see `shapes`), whereas in TLA+ it has the same structure as
-in Python. So the main work is to turn applications back into accesses: at process i, `state.clock(k)` becomes
-`clock[i][k]`, and `state.seen(k, t)` becomes `<<k, t>> \\in seen[i]`. A process is represented by its number.
+Symbolic execution has turned each method of a model into terms. `DefinitionWriter` prints one of them: the guard
+`all(T[k] <= V[k] for k in ...)` becomes `\\A k \\in Procs : packet.control[k] <= V[packet.to][k]`. A process is
+represented by its number. accesses.py formats the reads of stored values, and layout.py breaks the lines. Operators
+such as Greatest, Listed and Each are defined in fixed_text.py.
 
-A *shape* is the inferred type of a stored value, and a *path* is the dotted name of a part, such as `state.clock`. A
-collection is a union of *branches*, each a comprehension {item : bound variables, test}.
+Terms:
+
+- A *shape* is the inferred type of a stored value.
+- A *path* is the dotted name of a part of a stored value, such as `state.clock`.
+- A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 """
 
 from __future__ import annotations
@@ -92,7 +96,10 @@ class DefinitionWriter:
     def __init__(
         self, roots: Mapping[str, tuple[str, Shape]], free_names: Names, dests: str, reserved: Container[str]
     ) -> None:
-        self.roots, self.free_names, self.dests, self.reserved = roots, free_names, dests, reserved
+        self.roots = roots
+        self.free_names = free_names
+        self.dests = dests
+        self.reserved = reserved
         self._lets: dict[Term, tuple[str, str]] = {}
         self._sizes: dict[Term, int] = {}
 
@@ -142,7 +149,8 @@ class DefinitionWriter:
                 return message
             return format_record(value.kind, parts)
         if isinstance(value, Maybe):
-            test, inside = self._format_term(value.test, names), self._format_value(value.value, names)
+            test = self._format_term(value.test, names)
+            inside = self._format_value(value.value, names)
             return lay_out(f"(IF {test}", f"THEN {inside}", 'ELSE "none")')
         if not isinstance(value, SymCollection):
             raise Unsupported("a value has no fixed type")
@@ -208,7 +216,8 @@ class DefinitionWriter:
     def _format_set(self, branch: Branch, names: Names) -> str:
         """Format a branch as a set: filter the domain of its variables by the test, and map the result to the item."""
         bound, names = branch.bound, self._name_variables(branch.bound, names)
-        test, item = self._format_term(branch.test, names), self._format_value(branch.item, names)
+        test = self._format_term(branch.test, names)
+        item = self._format_value(branch.item, names)
         if not bound:
             singleton = enclose("{", item, "}")
             return singleton if branch.test is smt.TRUE else lay_out(f"(IF {test}", f"THEN {singleton}", "ELSE {})")
@@ -311,7 +320,8 @@ class DefinitionWriter:
             group, member = args
             return f"{member} \\in {group}"
         if term.data == DEST:
-            (_, number, _), (*_, destination) = term.args, args
+            _, number, _ = term.args
+            *_, destination = args
             return f"{destination} \\in {self.dests}" if number is NUMBER else f"GoesTo({', '.join(args)})"
         if term.data.name.startswith(UNKNOWN_KEYS):
             raise Unsupported(*DEFAULTDICT_ERROR)

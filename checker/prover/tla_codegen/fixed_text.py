@@ -1,4 +1,14 @@
-"""The TLA+ text that is the same in all generated modules."""
+"""The TLA+ text that is the same in all generated modules. modules.py puts it around a model's own definitions.
+
+It connects the operators that are generated from the model, such as CanSend, Control and Ready, with the specifications
+in tla/, which have the network and the properties. There are three variants:
+
+- SEND, RECEIVE and SYSTEM, for a model without buffers, relays or control messages. It extends CausalSystem.
+- The SEMANTIC_ and EVENT constants, for such a model in which each event names an earlier one on which it depends.
+- TAKE_STEP and TRANSPORT_SYSTEM, for all other models. They extend CausalTransport.
+
+Bound names end in an underscore, so that they cannot clash with the model's variables.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Formats the elements of TLA+ text, and breaks it into lines."""
+"""Formats the elements of TLA+ text, such as strings, records and operators, and breaks long expressions into lines.
+
+All functions take and return text, which may have several lines. For example, `format_record(Point, ["1", "2"])` gives
+`[x |-> 1, y |-> 2]` for a named tuple with the fields x and y, and `<<1, 2>>` for a plain tuple.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +18,7 @@ from ..trusted.symexec.introspection.classes import field_names
 from ..trusted.symexec.values import EnumWord
 
 WIDTH = 72
+"""An expression that is longer than this is broken into lines."""
 
 
 def quote(text: str | None) -> str:

@@ -1,14 +1,22 @@
 """Generates a TLA+ module for a model, from the same formulas that Z3 gets.
 
-A direct model (no buffers, relays or signals) extends CausalSystem. Any other extends CausalTransport, and each of its
-methods becomes an operator that returns a set of steps. Under semantic order, each step is also an event that names the
-earlier event on which it depends. A copy is a message to one destination, and a signal is a control message. A shape is
-the inferred type of a value.
+CausalSystem and CausalTransport, in tla/, have the network and the properties. The generated module extends one of
+them. It adds a TLA+ variable for each field of the model's state, operators for what its methods compute (written by
+expressions.py), and the text of fixed_text.py, which connects the two.
 
-CausalSystem and CausalTransport, in tla/, have the network and the properties. The generated module adds a TLA+
-variable for each field of the model's state, operators for what its methods compute (written by expressions.py), and
-the fixed text of the constants in this file, which connects the two. For a direct model with a field V, that gives
-V_at_start(i), V_after_send(i, msg) and V_after_receive(packet), and the guards CanSend and Ready.
+- A direct model extends CausalSystem. A field V gives the operators V_at_start(i), V_after_send(i, msg) and
+  V_after_receive(packet), and the guards are CanSend and Ready.
+- Any other model extends CausalTransport, and each of its methods becomes an operator that returns a set of steps.
+
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *shape* is the inferred type of a stored value.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
 """
 
 from __future__ import annotations
@@ -205,16 +213,20 @@ class TransportModule:
     base, base_variables = "CausalTransport", "transportVars"
 
     def __init__(self, model: Model, bounds: Bounds) -> None:
-        self.protocol, self.is_fifo = translate_protocol(model, bounds.dests), bounds.channel.startswith("fifo")
+        self.protocol = translate_protocol(model, bounds.dests)
+        self.is_fifo = bounds.channel.startswith("fifo")
         if bounds.self_addressed == "forbidden":
             self.protocol = simplify_without_self_sends(model, bounds.dests, self.protocol)
-        self.variables, protocol = state_variables(self.protocol.state), self.protocol
+        self.variables = state_variables(self.protocol.state)
+        protocol = self.protocol
         self.is_coarser = _is_coarser(protocol.sharing, protocol.state, protocol.control, *protocol.signals)
         _require_known_order(protocol.handler("send").location, protocol.state)
 
     def definitions(self) -> Iterator[str]:
         """Yield the definitions. Raises Unsupported."""
-        (start, *handlers), init, step_text = self.protocol.handlers, "Init ==\n    /\\ TransportInit", TAKE_STEP
+        start, *handlers = self.protocol.handlers
+        init = "Init ==\n    /\\ TransportInit"
+        step_text = TAKE_STEP
         for variable, (indexes, _, _) in self.variables.items():
             initial = get_part(start.moves[0].state, indexes)
             yield self._create_writer(start).format_definition(f"{variable}_at_start(i)", initial)
@@ -246,7 +258,10 @@ class TransportModule:
     def _step_record(self, handler: Handler, move: Move, writer: DefinitionWriter) -> sym.SymTuple:
         """Return one possible outcome of a method as the record [state, packets, delivered]."""
         # A FIFO channel needs the order of the packets, unless a step provably transmits at most one to each process.
-        to_one = [x.branch._replace(test=smt.and_(x.branch.test, smt.eq(x.to, TO))) for x in move.transmissions]
+        to_one = [
+            packet.branch._replace(test=smt.and_(packet.branch.test, smt.eq(packet.to, TO)))
+            for packet in move.transmissions
+        ]
         if self.is_fifo and not sym.is_ordered(move.packets) and not is_valid(smt.not_(sym.has_several(to_one))):
             what = "a step may transmit several packets to one process, and their order is not known"
             raise Unsupported(what, "use --channel unordered").at(handler.location)
@@ -273,5 +288,6 @@ def _constant_fields(shape: Shape, expression: str) -> Iterator[tuple[str, str]]
     """Yield (TLA+ access, quoted value) for each constant part of a signal, such as the "ack" of ("ack", t)."""
     if isinstance(shape, Fixed):
         yield expression, quote(shape.value)
-    for part, selector in zip(shape.parts, selectors(shape), strict=True) if isinstance(shape, Fields) else ():
-        yield from _constant_fields(part, expression + selector)
+    if isinstance(shape, Fields):
+        for part, selector in zip(shape.parts, selectors(shape), strict=True):
+            yield from _constant_fields(part, expression + selector)

@@ -19,3 +19,7 @@ GENERAL_HYPOTHESES = (TERMINATION_HYPOTHESIS, *translation_hypotheses.ALL)
 """The hypotheses on which every property relies. Fairness matters only to liveness."""
 FAIR_RECEIPTS = "a copy that stays ready is received in the end (weak fairness)"
 FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is taken in the end (weak fairness)"
+
+FIFO_LEMMA = "an older copy of a channel waits for no more than a younger one, so FIFO channels deliver in order"
+
+DELTA_LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sender would rebuild from them"

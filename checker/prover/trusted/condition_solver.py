@@ -31,7 +31,10 @@ class ConditionSolver:
     def __init__(
         self, theory: Theory, on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None
     ) -> None:
-        self.theory, self.on_progress, self.effort, self.deadline = theory, on_progress, effort, deadline
+        self.theory = theory
+        self.on_progress = on_progress
+        self.effort = effort
+        self.deadline = deadline
         self.results: dict[Attempt, SolverResult] = {}
         """Every attempt so far, oldest first."""
 

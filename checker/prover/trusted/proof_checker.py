@@ -48,7 +48,10 @@ class ProofChecker:
     """
 
     def __init__(self, problem: Problem, requirements: Requirements, solver: ConditionSolver, seeds: int) -> None:
-        self._problem, self._requirements, self._solver, self._seeds = problem, requirements, solver, seeds
+        self._problem = problem
+        self._requirements = requirements
+        self._solver = solver
+        self._seeds = seeds
         self._theory = solver.theory
         self._goals_of = cache(lambda name: self._theory.goals_of(name, problem.bounds))
         self._proved: list[str] = []
@@ -67,7 +70,8 @@ class ProofChecker:
 
     def target_of(self, name: str) -> Target | None:
         """Return what proves the property; None if this theory cannot prove it."""
-        goals, conjuncts = self._goals_of(name), self._requirements.conjuncts.get(name)
+        goals = self._goals_of(name)
+        conjuncts = self._requirements.conjuncts.get(name)
         return None if goals is None and conjuncts is None else Target(goals or (), conjuncts or ())
 
     def check(
@@ -87,7 +91,9 @@ class ProofChecker:
         for conjunct in invariant:
             if not self._requirements.has(conjunct) and not self._theory.is_well_formed(conjunct):
                 raise InvalidProof(f"the conjunct that {conjunct.text} reads something outside its subject")
-        induction_steps = (one for conjunct in invariant for one in self._theory.preservation_conditions(conjunct))
+        induction_steps = (
+            condition for conjunct in invariant for condition in self._theory.preservation_conditions(conjunct)
+        )
         for condition in (*target.goals, *induction_steps):
             usable = condition.select_usable(invariant)
             suggested = tuple(conjunct for conjunct in uses.get(condition, ()) if conjunct in usable)

@@ -1,1 +1,6 @@
-"""Invariant inference for direct models: those without buffers, relays or control messages."""
+"""Guesses invariants for a model without buffers, relays or control messages, with the parts that all strategies share.
+
+In the order of their use: `strategy` is the interface, and `causal_pasts` and `event_clocks` implement it. `sampling`
+takes random runs, and `interpretations` and `vectorised` let formulas be evaluated on them. `templates` lists what a
+variable may mean, `candidates` keeps what fits the samples, and `houdini` finds an inductive subset.
+"""

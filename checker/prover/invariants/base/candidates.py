@@ -47,32 +47,33 @@ class CandidateGenerator:
     """Generates the candidates for one slot. Booleans count as 0 or 1, so that an implication is a bound too."""
 
     def __init__(
-        self, slot: Slot, interpretations: list[Interpretation], load: str, on_progress: Callable[[str], None],
+        self,
+        slot: Slot,
+        interpretations: list[Interpretation],
+        load: str,
+        on_progress: Callable[[str], None],
         custom_templates: Iterable[Template] | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """`load` is unicast, multicast or broadcast. `custom_templates` replace those of templates.py."""
-        self.slot, self.interpretations, self.on_progress = slot, interpretations, on_progress
+        self.slot = slot
+        self.interpretations = interpretations
+        self.on_progress = on_progress
         self.points = _sample_points(slot, interpretations)
         self._values_at_points: dict[Term, Any] = {}
-        self.values = self._evaluate_at_points(slot.value)
+        self.values = self._evaluate_at_points(slot.value)  # a NumPy array with one number for each sample point
         self.cases = [(case, self._evaluate_at_points(case.term) > 0) for case in templates.case_splits(slot)]
         self.bounds: list[Bound] = []
         self._predicates: list[Restricted] = []
         self._sample_verdicts: dict[Conjunct, bool] = {}
-        if custom_templates is not None:
-            to_try = list(custom_templates)
-        elif slot.symbol.sort == PROCESS:
-            to_try = [Template(p, name) for p, name in slot.processes.items()]
-        elif slot.symbol.sort == BOOL:
-            to_try = list(templates.boolean_templates(slot, load))
-        else:
-            to_try = [*templates.integer_templates(slot, load), *templates.resettable_templates(slot, load)]
+        to_try = _standard_templates(slot, load) if custom_templates is None else list(custom_templates)
         known = templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ()
         self._only_known_messages = [conjunct for one in known for conjunct, _ in self._check_statement(one)[:1]]
         self._untried_templates = iter(to_try)
         self._exact: Conjunct | None = None
         if slot.symbol.sort == INT and custom_templates is None:
-            self._predicates = [x for one in templates.predicate_templates(slot) for x in self._check_statement(one)]
+            self._predicates = [
+                x for template in templates.predicate_templates(slot) for x in self._check_statement(template)
+            ]
 
     def _find_exact(self, dropped: Container[Term | None]) -> Conjunct | None:
         """Return a candidate that determines the whole slot. Templates are tried only until one is found."""
@@ -112,7 +113,9 @@ class CandidateGenerator:
 
     def _compare_with_template(self, template: Template) -> Iterator[Bound]:
         """Yield each relation of slot and template (=, <=, >=, off by one) that holds at the sample points."""
-        (term, words, when), stored, name = template, self.slot.value, self.slot.text
+        term, words, when = template
+        stored = self.slot.value
+        name = self.slot.text
         value, infinity = self._evaluate_at_points(term), np.inf
         # Each relation is (formula, wording, lowest and highest value that it allows the slot at each point).
         relations: list[tuple[Term, str, Any, Any]] = []
@@ -173,21 +176,33 @@ class CandidateGenerator:
         return chosen
 
 
+def _standard_templates(slot: Slot, load: str) -> list[Template]:
+    """Return the templates for a slot of this sort, simplest first."""
+    if slot.symbol.sort == PROCESS:
+        return [Template(process, name) for process, name in slot.processes.items()]
+    if slot.symbol.sort == BOOL:
+        return list(templates.boolean_templates(slot, load))
+    return [*templates.integer_templates(slot, load), *templates.resettable_templates(slot, load)]
+
+
 def _sample_points(slot: Slot, samples: list[Interpretation]) -> list[tuple[Interpretation, dict[Term, int]]]:
     """Pick random arguments at which the slot exists in the samples; at a third of them it is not 0 or False."""
     rng, axes = Random(0), slot.symbol.axes
     # Sets and matrices are sparse, so uniform points alone would mostly miss their entries.
-    nonzero = [(x, at) for x in samples for at, value in sorted(x.tables.get(slot.symbol, {}).items()) if value]
+    nonzero = [
+        (sample, at) for sample in samples for at, value in sorted(sample.tables.get(slot.symbol, {}).items()) if value
+    ]
     innermost_entry = smt.conjuncts(slot.present)[-1]
     existing = [
-        (x, a)
-        for x in samples
-        for a in ([()] if innermost_entry is smt.TRUE else sorted(x.tables.get(innermost_entry.data, ())))
+        (sample, a)
+        for sample in samples
+        for a in ([()] if innermost_entry is smt.TRUE else sorted(sample.tables.get(innermost_entry.data, ())))
     ]
     points = rng.sample(nonzero, min(len(nonzero), SAMPLE_POINTS // 3))
-    for sample, at in rng.choices(existing, k=SAMPLE_POINTS - len(points)) if existing else ():
-        # `at` locates the enclosing entry. The other indices are random, and may lie just outside the sampled range.
-        numbers = sample.domains[INT]
-        domains = {**sample.domains, INT: [-1, *numbers, numbers[-1] + 1]}
-        points.append((sample, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))
+    if existing:
+        for sample, at in rng.choices(existing, k=SAMPLE_POINTS - len(points)):
+            # `at` locates the enclosing entry. The other indices are random, up to just outside the sampled range.
+            numbers = sample.domains[INT]
+            domains = {**sample.domains, INT: [-1, *numbers, numbers[-1] + 1]}
+            points.append((sample, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))
     return [(sample, sample.variables | dict(zip(axes, at, strict=True))) for sample, at in dict.fromkeys(points)]

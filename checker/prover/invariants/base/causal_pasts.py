@@ -1,4 +1,13 @@
-"""The proof strategy for a direct model that keeps causal order."""
+"""The proof strategy for a direct model that keeps causal order, such as a vector-clock or a matrix algorithm.
+
+It samples random runs, guesses what each variable means in terms of the causal past ("V[k] is the count of known
+messages of k"), and searches among those guesses with the conditions of trusted/theories/base.
+
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- A *hint* is a candidate for the invariant that the user has written.
+"""
 
 from __future__ import annotations
 
@@ -27,5 +36,6 @@ class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
         incremental = incremental_templates.find_candidates(
             self.encoding.state, self.encoding.control, samples.interpretations
         )
-        conditions, generators = DirectConditions(self.encoding, self.bounds), self.create_generators(samples)
+        conditions = DirectConditions(self.encoding, self.bounds)
+        generators = self.create_generators(samples)
         return InvariantSearch(conditions, generators, [*hints, *incremental], self.on_progress, effort, deadline)

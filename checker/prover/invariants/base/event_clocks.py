@@ -1,8 +1,16 @@
 """The proof strategy for a direct model whose clock advances at deliveries as well as at sends.
 
-The proof pretends that each delivery is followed by the send of a message to nobody. A message's number then equals the
-clock at its send, so the base axioms and templates apply unchanged. The model must not read `message.number`. A direct
-model has no buffers, relays or control messages. ME takes the step; a copy is a message to one destination.
+Its theory (trusted/theories/base/event_clocks.py) pretends that each delivery is followed by the send of a message to
+nobody, so that the clock again counts messages. This module renumbers the sampled runs in the same way: if a process
+sends, delivers and sends again, its messages 1 and 2 become 1 and 3, with a message 2 to nobody. The usual templates
+then apply unchanged.
+
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- A *copy* is a message on its way to one destination.
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- A `Sent` is a message with the causal past of its send.
 """
 
 from __future__ import annotations
@@ -39,7 +47,7 @@ def _renumber_message(message: Message, before: Past) -> Message:
 @lru_cache(maxsize=4096)
 def _renumber_past(past: Past) -> Past:
     """Number the sends of a past as events, and add the sends to nobody, whose own pasts stay empty."""
-    renumbered = [Sent(_renumber_message(one.message, one.past), _renumber_past(one.past)) for one in past.sent]
+    renumbered = [Sent(_renumber_message(send.message, send.past), _renumber_past(send.past)) for send in past.sent]
     events = Counter([*(one.message.sender for one in renumbered), *(p for _, p in past.delivered)])
     sends = {x.id for x in renumbered}
     deliveries = {(p, t) for p, count in events.items() for t in range(1, count + 1)} - sends
@@ -47,12 +55,15 @@ def _renumber_past(past: Past) -> Past:
 
 
 def interpret_with_events(
-    algorithm: SymbolicAlgorithm, processes: int, state: tuple[int, Any, Past] | None = None,
+    algorithm: SymbolicAlgorithm,
+    processes: int,
+    state: tuple[int, Any, Past] | None = None,
     copy: tuple[Packet, Past] | None = None,
-) -> Interpretation:  # fmt: skip
+) -> Interpretation:
     """Like `build_interpretation` for one state or one copy, but with messages numbered as events."""
     if state is not None:
-        holder, (owner, value, past) = STATE, state
+        holder = STATE
+        owner, value, past = state
         result = build_interpretation(algorithm, processes, (owner, value, _renumber_past(past)))
     else:
         assert copy is not None
@@ -77,7 +88,8 @@ class EventClockStrategy(Strategy[SymbolicAlgorithm]):
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
         """Create the search in the base theory of causal pasts."""
-        self.notes, conditions = {"message": NOTE}, EventConditions(self.encoding, self.bounds)
+        self.notes = {"message": NOTE}
+        conditions = EventConditions(self.encoding, self.bounds)
         return InvariantSearch(conditions, self.create_generators(samples), hints, self.on_progress, effort, deadline)
 
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:

@@ -1,7 +1,13 @@
 """Searches for an inductive invariant, working back from the goals to the conjuncts that their proofs use.
 
-A candidate that some step does not preserve is dropped, and weaker candidates replace it. This is the Houdini algorithm
-of Flanagan and Leino, restricted to the conjuncts that are needed.
+This is the Houdini algorithm of Flanagan and Leino, restricted to the candidates that are needed:
+
+1. Ask Z3 to prove each goal from all candidates. Its unsat core tells which ones the proof uses.
+2. For each used candidate, prove in the same way that every step preserves it. That may use further ones.
+3. If a step does not preserve a candidate, drop it, let weaker ones replace it, and start again.
+
+The result is only a proposal, which trusted/proof_checker.py proves again. A *candidate* is a guessed conjunct of the
+invariant, from a generator (candidates.py) or from the user (a *hint*). A `Condition` is one formula for Z3 to prove.
 """
 
 from __future__ import annotations
@@ -31,17 +37,26 @@ class InductiveProof:
 
 
 class InvariantSearch:
-    """Proves goals about one algorithm. `dropped` maps each abandoned candidate to the condition that failed.
+    """Searches for invariants of one model. `dropped` maps each abandoned candidate to the condition that failed.
 
-    `effort` multiplies all limits. Every method raises TimeoutError after the `deadline`, a `time.monotonic()`.
+    `effort` multiplies all limits. Every method raises TimeoutError after the `deadline`, a time of `time.monotonic()`.
     """
 
     def __init__(
-        self, conditions: Theory, generators: Sequence[CandidateGenerator], hints: Sequence[Conjunct],
-        on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
-    ) -> None:  # fmt: skip
-        self.conditions, self.generators, self.hints, self.on_progress = conditions, generators, hints, on_progress
-        self.effort, self.solver = effort, ConditionSolver(conditions, on_progress, effort, deadline)
+        self,
+        conditions: Theory,
+        generators: Sequence[CandidateGenerator],
+        hints: Sequence[Conjunct],
+        on_progress: Callable[[str], None],
+        effort: int = 1,
+        deadline: float | None = None,
+    ) -> None:
+        self.conditions = conditions
+        self.generators = generators
+        self.hints = hints
+        self.on_progress = on_progress
+        self.effort = effort
+        self.solver = ConditionSolver(conditions, on_progress, effort, deadline)
         self.dropped: dict[Conjunct, Condition] = {}
         self._proofs: dict[Condition, tuple[Conjunct, ...]] = {}
         """For each condition that is proved so far, the conjuncts that its proof uses."""
@@ -49,7 +64,7 @@ class InvariantSearch:
     def candidates(self) -> list[Conjunct]:
         """Return the strongest candidates that hold in the samples and have not been dropped."""
         dropped: set[Term] = {conjunct.template or conjunct.formula for conjunct in self.dropped}
-        generated = [conjunct for one in self.generators for conjunct in one.select_strongest(dropped)]
+        generated = [conjunct for generator in self.generators for conjunct in generator.select_strongest(dropped)]
         return [*generated, *(hint for hint in self.hints if hint not in self.dropped)]
 
     def should_give_up(self) -> bool:
@@ -70,7 +85,8 @@ class InvariantSearch:
         the conjunct is dropped and the search starts again, reusing the proofs that did not need it.
         """
         while True:
-            proof, candidates = InductiveProof(list(wanted)), list(dict.fromkeys([*self.candidates(), *wanted]))
+            proof = InductiveProof(list(wanted))
+            candidates = list(dict.fromkeys([*self.candidates(), *wanted]))
             # Each condition comes with the conjunct to drop if it fails; None if its failure ends the search.
             worklist: list[tuple[Conjunct | None, Condition]] = [(None, goal) for goal in goals]
             for required in wanted:
@@ -84,7 +100,7 @@ class InvariantSearch:
                     self.dropped[conjunct] = condition
                     break
                 proof.uses[condition] = used
-                for new in (one for one in used if one not in proof.conjuncts):
+                for new in (conjunct for conjunct in used if conjunct not in proof.conjuncts):
                     proof.conjuncts.append(new)
                     needed_for_goal[new] = needed_for_goal.get(conjunct, condition)
                     worklist += [(new, check) for check in self.conditions.preservation_conditions(new)]
@@ -102,7 +118,8 @@ class InvariantSearch:
     ) -> tuple[Conjunct, ...] | None:
         """Return the conjuncts that prove the condition, or None. Try without `doubtful` bounds first."""
         usable = condition.select_usable(candidates)
-        for conjuncts, attempts in ((tuple(x for x in usable if not x.doubtful), limits[:3]), (usable, limits)):
+        likely = tuple(conjunct for conjunct in usable if not conjunct.doubtful)
+        for conjuncts, attempts in ((likely, limits[:3]), (usable, limits)):
             for seed, limit in enumerate(attempts):
                 follows, used = self.solver.solve(condition, conjuncts, seed, limit)
                 if follows is False:
@@ -117,7 +134,7 @@ class InvariantSearch:
         needed_elsewhere = {conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts}
         for conjunct in reversed(used):
             if conjunct in used and conjunct not in needed_elsewhere:
-                others = tuple(one for one in used if one is not conjunct)
+                others = tuple(other for other in used if other is not conjunct)
                 follows, indexes = self.solver.solve(condition, others, 0, RESOURCE_LIMITS[0] // 2)
                 used = tuple(others[i] for i in indexes) if follows else used
         return used

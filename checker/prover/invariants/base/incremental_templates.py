@@ -1,8 +1,18 @@
 """Guesses invariants for a model that sends a value only if it has changed since its last message to that receiver.
 
-The usual guess, "the copy has V[k] for every k", is false for such a model. The guesses here say "the copy has V[k] if
-that grew since the last copy on the channel", and that the sender remembers what it last sent. A *measure* is what the
-value may count (MEASURES). A copy is a message to one destination, and a slot is one stored variable.
+An example is a vector clock that transmits only its changed items. The usual guess, "the copy has V[k] for every k", is
+false of it. The guesses here say "the copy has V[k] if that grew since the last copy on the channel", and that the
+sender remembers what it last sent to each process. A *measure* is what such a value may count; see MEASURES.
+
+Terms:
+
+- ME is the process that takes the step.
+- A *copy* is message NUMBER of process SENDER on its way to one destination, TO.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
+- Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
+  those that do.
 """
 
 from __future__ import annotations
@@ -25,6 +35,7 @@ MEASURES: dict[str, Callable[..., Term]] = {
     "the number of the latest {known} message of {k} to {d}": LATEST.__call__,
     "the count of {known} messages of {k} to {d}": COUNT_TO.__call__,
 }
+"""For each wording, the term as a function of (k, t, d), where t is the count of messages of k in the past."""
 
 
 def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence[Interpretation]]) -> list[Conjunct]:
@@ -36,7 +47,11 @@ def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence
             if not holds_in_all(always, samples[CONTROL]) and holds_in_all(conjunct.formula, samples[CONTROL]):
                 found[conjunct.formula], measures[measure] = conjunct, None
     for slot, measure in product(find_slots(state, STATE, STATE), measures):
-        found |= {c.formula: c for c in _state_templates(slot, measure) if holds_in_all(c.formula, samples[STATE])}
+        found |= {
+            template.formula: template
+            for template in _state_templates(slot, measure)
+            if holds_in_all(template.formula, samples[STATE])
+        }
     return list(found.values())
 
 
@@ -68,20 +83,23 @@ def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
 
 def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
     """Yield candidates which say that a slot records what each process was last sent, or what has changed since."""
-    axes, numbers = slot.axes(PROCESS), [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
-    for receiver, k, *rest in permutations(axes) if len(axes) in (2, 3) and slot.symbol.sort != PROCESS else ():
-        d = rest[0] if rest else receiver
-        counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, receiver, k))
-        now, at_last_send = (MEASURES[measure](k, t, d) for t in counts)
-        value, last = measure.format(known="known", k=axes[k], d=axes[d]), f"the last send to {axes[receiver]}"
-        if not numbers:
-            term, text = implies(lt(at_last_send, now), slot.value), f"if {value} grew since {last}"
-        elif slot.symbol.sort == INT:
-            term, text = smt.le(slot.value, at_last_send), f"is at most {value} at {last}"
-        else:
-            term, text = (
-                implies(slot.value, smt.le(numbers[0], at_last_send)),
-                f"only if t is at most {value} at {last}",
-            )
-        for_others = smt.and_(slot.present, smt.not_(smt.eq(receiver, ME)))
-        yield Conjunct(STATE, forall(slot.symbol.axes, implies(for_others, term)), f"{slot.text} {text}")
+    axes = slot.axes(PROCESS)
+    numbers = [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
+    if len(axes) in (2, 3) and slot.symbol.sort != PROCESS:
+        for receiver, k, *rest in permutations(axes):
+            d = rest[0] if rest else receiver
+            counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, receiver, k))
+            now, at_last_send = (MEASURES[measure](k, t, d) for t in counts)
+            value = measure.format(known="known", k=axes[k], d=axes[d])
+            last = f"the last send to {axes[receiver]}"
+            if not numbers:
+                term = implies(lt(at_last_send, now), slot.value)
+                text = f"if {value} grew since {last}"
+            elif slot.symbol.sort == INT:
+                term = smt.le(slot.value, at_last_send)
+                text = f"is at most {value} at {last}"
+            else:
+                term = implies(slot.value, smt.le(numbers[0], at_last_send))
+                text = f"only if t is at most {value} at {last}"
+            for_others = smt.and_(slot.present, smt.not_(smt.eq(receiver, ME)))
+            yield Conjunct(STATE, forall(slot.symbol.axes, implies(for_others, term)), f"{slot.text} {text}")

@@ -1,4 +1,20 @@
-"""Turns a concrete state or copy into tables on which formulas can be evaluated."""
+"""Turns a concrete state or packet of a run into an `Interpretation`: tables on which formulas can be evaluated.
+
+The tables hold the model's own variables, and the functions with which the theory describes causal pasts
+(trusted/theories/base/axioms.py). If process 1 has V = (1, 0) after one send to process 2, they include:
+
+    state.V          {(1,): 1, (2,): 0}
+    known of state   {(1,): 1}
+    dest             {(1, 1, 1): False, (1, 1, 2): True}
+
+Guessed invariants are tried on such samples before Z3 sees them.
+
+Terms:
+
+- A *copy* is message NUMBER of process SENDER on its way to one destination, TO.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- A `Sent` is a message with the causal past of its send.
+"""
 
 from __future__ import annotations
 
@@ -19,9 +35,13 @@ from ...trusted.theories.base.axioms import CLOCK, COUNT_TO, LATEST, past_symbol
 
 
 def build_interpretation(
-    algorithm: SymbolicAlgorithm | SymbolicProtocol, processes: int, state: tuple[int, Any, Past] | None = None,
-    copy: tuple[Packet, Past] | None = None, sent: Message | None = None, results: Tables | None = None,
-) -> Interpretation:  # fmt: skip
+    algorithm: SymbolicAlgorithm | SymbolicProtocol,
+    processes: int,
+    state: tuple[int, Any, Past] | None = None,
+    copy: tuple[Packet, Past] | None = None,
+    sent: Message | None = None,
+    results: Tables | None = None,
+) -> Interpretation:
     """Build the interpretation of a process with its state and past, of a copy with the past of its send, or both.
 
     `sent` is a message that the process is about to send. Quantifiers also range over the numbers in `results`.
@@ -35,7 +55,7 @@ def build_interpretation(
         variables[ME] = process
         tabulate(algorithm.state, value, STATE, tables)
         tables |= _tabulate_past(STATE, past, process)
-        pasts |= {one.message: one.past for one in past.sent}
+        pasts |= {send.message: send.past for send in past.sent}
         if sent is not None:
             pasts[sent], variables[NUMBER] = past, sent.number
     if copy is not None:
@@ -43,9 +63,10 @@ def build_interpretation(
         variables |= {SENDER: packet.message.sender, NUMBER: packet.message.number, TO: packet.to}
         tabulate(algorithm.control, packet.control, CONTROL, tables)
         tables |= _tabulate_past(CONTROL, past, packet.message.sender)
-        pasts |= {one.message: one.past for one in past.sent} | {packet.message: past}
+        pasts |= {send.message: send.past for send in past.sent} | {packet.message: past}
     for message in sorted(pasts):
-        (k, t, dests), before = message, count_by_sender(pasts[message])
+        k, t, dests = message
+        before = count_by_sender(pasts[message])
         for d in everyone:
             tables[DEST][k, t, d] = d in dests
             tables[CLOCK][k, t, d] = before.get((d,), 0)
@@ -63,11 +84,11 @@ def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
     seen: dict[tuple[int, ...], int] = {(k, d): t for (k,), t in known.items() for d in (k, owner)}
     covered: dict[tuple[int, ...], int] = {}
     followed: dict[tuple[int, ...], int] = {}
-    for one in past.sent:
-        for (k,), t in count_by_sender(one.past).items():
+    for send in past.sent:
+        for (k,), t in count_by_sender(send.past).items():
             followed[k,] = max(t, followed.get((k,), 0))
-            seen[k, one.message.sender] = max(t, seen.get((k, one.message.sender), 0))
-            for d in one.message.dests:
+            seen[k, send.message.sender] = max(t, seen.get((k, send.message.sender), 0))
+            for d in send.message.dests:
                 covered[k, d] = max(t, covered.get((k, d), 0))
     return dict(zip(past_symbols(holder), (known, seen, covered, followed), strict=True))
 
@@ -75,7 +96,7 @@ def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
 @lru_cache(maxsize=4096)
 def count_by_sender(past: Past) -> dict[tuple[int, ...], int]:
     """Count the messages of each process in a past."""
-    return {(k,): t for k, t in sorted(one.id for one in past.sent)}
+    return {(k,): t for k, t in sorted(send.id for send in past.sent)}
 
 
 def collect_integers(tables: Tables) -> set[int]:

@@ -1,7 +1,16 @@
-"""Random runs of a direct Python model. They test its translation into formulas, and sample states and copies.
+"""Takes random runs of a direct Python model, before Z3 is asked anything.
 
-Each sample is a finite interpretation: concrete tables for the functions of the theory, used to filter candidates. A
-direct model has no buffers, relays or control messages. A copy is a message to one destination.
+The runs serve two purposes. They test the translation: at each call, the formulas must give the same guard, state and
+packets as the Python code (`RandomWalk._compare`). And they give *samples* of states and copies, on which guessed
+invariants are tried. Seeds are fixed, so every attempt sees the same runs.
+
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- A *copy* is a message on its way to one destination.
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- An `Action` is a method of the model as formulas: a guard, and the new value of each variable (`cells`).
+- A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
 """
 
 from __future__ import annotations
@@ -110,7 +119,7 @@ def _is_held_back(run: Run, transit: Transit) -> bool:
     channel = run.on_channel(transit.packet.sender, transit.packet.to)
     older = channel[: transit.index_in(channel)]
     if run.calls.channel_rule == "fifo":
-        return any(offer_packet(run, one) for one in older)
+        return any(offer_packet(run, transit) for transit in older)
     return run.calls.channel_rule == "fifo-delivery" and bool(older)
 
 
@@ -130,9 +139,14 @@ class RandomWalk:
     ) -> None:
         self._interpret = interpret
         rng, self.compares = Random(seed), seed < len(COMPARED_RUNS)
-        self.receive_bias, self.unicast_bias = rng.choice((0.5, 2, 4)), rng.choice((0.0, 2.0))
-        self.run, self.algorithm, self.samples, self.rng = run, algorithm, samples, rng
-        self.process_count, self.schedule = run.bounds.processes, list[SendEvent | ReceiveEvent]()
+        self.receive_bias = rng.choice((0.5, 2, 4))
+        self.unicast_bias = rng.choice((0.0, 2.0))
+        self.run = run
+        self.algorithm = algorithm
+        self.samples = samples
+        self.rng = rng
+        self.process_count = run.bounds.processes
+        self.schedule = list[SendEvent | ReceiveEvent]()
         # A third of the channels are ten times slower, so that causal chains overtake their messages.
         self.speed = {(p, q): rng.choice((1, 10, 10)) for p in run.processes for q in run.processes}
         for p in run.processes:
@@ -144,7 +158,9 @@ class RandomWalk:
 
     def step(self) -> bool:
         """Take a random step; return False at the end of the run."""
-        run, rng, algorithm = self.run, self.rng, self.algorithm
+        run = self.run
+        rng = self.rng
+        algorithm = self.algorithm
         receives: Any = run.enabled_receives()
         # The more copies can be received, the less likely is another send.
         send = self._choose_send() if rng.random() < 1 / (1 + len(receives) * self.receive_bias) else None

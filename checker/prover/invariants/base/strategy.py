@@ -1,6 +1,17 @@
-"""The interface of a proof strategy: the operations that each theory supplies to `theorem.prove_model`. A copy is a
-message to one destination, and a slot is one stored variable of a state or a copy. A template is a candidate meaning of
-a slot; a hint is a candidate conjunct that the user supplies."""
+"""The interface of a proof strategy: how to guess an invariant in one theory.
+
+theorem.py calls a strategy in this order: `sample_runs` runs the Python model at random, and `create_search` returns a
+search among the candidates that hold in those samples. After a successful proof, `check_global_states` and
+`build_interpretations` serve to evaluate the invariant in all runs within a bound, as a test that does not use Z3.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- A *template* is a possible meaning of a slot, such as "the count of known messages of k".
+- A *hint* is a candidate for the invariant that the user has written.
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +39,7 @@ Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
 class Strategy(ABC, Generic[Encoding]):
     """Samples runs, searches for an invariant, and checks that invariant again without Z3.
 
-    `encoding` is the model as formulas. `notes` explain terms to the user; `lemmas` are arguments that Z3 never checks.
+    `encoding` is the model as formulas. `notes` explain special words of the conjuncts to the user.
     """
 
     is_weak_order = False
@@ -38,7 +49,7 @@ class Strategy(ABC, Generic[Encoding]):
         self.problem, self.on_progress = problem, on_progress
         self.loaded, self.bounds = problem.calls.loaded, problem.bounds
         self.encoding: Encoding = encoding
-        self.notes, self.lemmas = dict[str, str](), list[str]()
+        self.notes: dict[str, str] = {}
 
     @abstractmethod
     def sample_runs(self) -> Samples:

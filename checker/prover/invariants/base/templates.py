@@ -1,10 +1,19 @@
 """Lists the possible meanings (templates) of a model's variables in terms of the causal past, to guess an invariant.
 
 In the guess "V[k] is the count of known messages of k", the stored value V[k] is a `Slot`, and the rest is a
-`Template`. A slot belongs to a process's state, or to the control information of a copy (a message to one destination).
+`Template`. Each function here yields the templates for one kind of slot, as a term with its wording. candidates.py
+tries them on sampled states. To teach the prover a new meaning, add a template; a wrong one cannot give a wrong proof.
 
-k.t is message t of process k. It is *required* for d until its delivery at d, or a later message to d, is in the past.
-K and D are the printed names of the variables k and d. `load` is unicast, multicast or broadcast.
+The terms are built from the counters of `SymbolicPast` (trusted/theories/base/axioms.py), such as `past.known(k)`. In a
+pair such as (k, k_name), the first is a variable and the second its printed name.
+
+Terms:
+
+- k.t is message number t of process k. It is *required* for d until its delivery at d, or a later message to d, is in
+  the causal past.
+- A slot's *holder* is a process's state (STATE), or a *copy* (CONTROL): message NUMBER of SENDER on its way to TO.
+- The *group* of a message is the set of its sender and its destinations.
+- The *load* says whom a message may address: unicast, multicast or broadcast.
 """
 
 from __future__ import annotations
@@ -23,6 +32,7 @@ from ...trusted.theories.base.axioms import (
     COUNT_TO,
     LATEST_IN,
     STATE_PAST,
+    SymbolicPast,
     maximum,
     required_on_copy,
     within,
@@ -45,6 +55,11 @@ class Template(NamedTuple):
     when: Term | None = None  # if given, `term` is only a lower bound of the slot, and only where this holds
 
 
+def _own_past(slot: Slot) -> tuple[str, SymbolicPast]:
+    """Return the causal past of the slot's holder, with its adjective. For a copy, that excludes its own message."""
+    return next(iter(PASTS[slot.holder].items()))
+
+
 def case_splits(slot: Slot) -> Iterator[Template]:
     """Yield conditions on the indices, such as k = d, under which a slot may have its own meaning; first "true"."""
     yield Template(smt.TRUE, "")
@@ -52,62 +67,65 @@ def case_splits(slot: Slot) -> Iterator[Template]:
         if a in slot.symbol.axes:
             yield Template(not_(eq(a, b)), f"unless {first} is {second}: ")
             yield Template(eq(a, b), f"where {first} is {second}: ")
-    for a, name in slot.axes(PROCESS).items() if slot.holder == CONTROL else ():
-        yield Template(not_(DEST(SENDER, NUMBER, a)), f"unless the message goes to {name}: ")
-        yield Template(DEST(SENDER, NUMBER, a), f"where the message goes to {name}: ")
+    if slot.holder == CONTROL:
+        for a, name in slot.axes(PROCESS).items():
+            yield Template(not_(DEST(SENDER, NUMBER, a)), f"unless the message goes to {name}: ")
+            yield Template(DEST(SENDER, NUMBER, a), f"where the message goes to {name}: ")
 
 
 def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the terms that an integer may equal or be bounded by, simplest first."""
     yield Template(smt.ZERO, "0")
     pasts = PASTS[slot.holder].items()
-    for (g, G), (word, past), (k, K) in product(slot.axes(smt.GROUP).items(), pasts, slot.processes.items()):
-        yield Template(COUNT_IN(k, past.known(k), g), f"the count of {word} messages of {K} in the group {G}")
-        text = f"the number of the latest {word} message of {K} in the group {G}"
+    for (g, g_name), (word, past), (k, k_name) in product(slot.axes(smt.GROUP).items(), pasts, slot.processes.items()):
+        yield Template(COUNT_IN(k, past.known(k), g), f"the count of {word} messages of {k_name} in the group {g_name}")
+        text = f"the number of the latest {word} message of {k_name} in the group {g_name}"
         yield Template(LATEST_IN(k, past.known(k), g), text)
-    for (word, past), (k, K) in product(pasts, slot.processes.items()):
-        yield Template(past.known(k), f"the count of {word} messages of {K}")
-    for (word, past), ((k, K), (d, D)) in product(pasts, permutations(slot.processes.items(), 2)):
+    for (word, past), (k, k_name) in product(pasts, slot.processes.items()):
+        yield Template(past.known(k), f"the count of {word} messages of {k_name}")
+    for (word, past), ((k, k_name), (d, d_name)) in product(pasts, permutations(slot.processes.items(), 2)):
         if load != "broadcast":
-            yield Template(past.latest(k, d), f"the number of the latest {word} message of {K} to {D}")
-            yield Template(COUNT_TO(k, past.known(k), d), f"the count of {word} messages of {K} to {D}")
-    word, past = next(iter(pasts))
-    for (k, K), (d, D) in permutations(slot.processes.items(), 2):
-        yield Template(past.seen(k, d), f"the count of messages of {K} that {D} is known to know")
+            yield Template(past.latest(k, d), f"the number of the latest {word} message of {k_name} to {d_name}")
+            yield Template(COUNT_TO(k, past.known(k), d), f"the count of {word} messages of {k_name} to {d_name}")
+    word, past = _own_past(slot)
+    for (k, k_name), (d, d_name) in permutations(slot.processes.items(), 2):
+        yield Template(past.seen(k, d), f"the count of messages of {k_name} that {d_name} is known to know")
         if load != "broadcast":
-            text = f"the count of messages of {K} known to be delivered at {D}"
+            text = f"the count of messages of {k_name} known to be delivered at {d_name}"
             yield Template(COUNT_TO(k, past.seen(k, d), d), text)
         latest = past.latest(k, d)
         required = and_(smt.lt(past.seen(k, d), latest), smt.lt(past.covered(k, d), latest))
         unseen = smt.lt(past.seen(k, d), latest)
         for when, words in ((required, "is required"), (unseen, "is not known to be delivered")):
-            text = f"the latest {word} message of {K} to {D}, if that {words}"
+            text = f"the latest {word} message of {k_name} to {d_name}, if that {words}"
             yield Template(latest, f"the number of {text}", when)
             yield Template(COUNT_TO(k, past.known(k), d), f"the position in its channel of {text}", when)
 
 
 def resettable_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the terms that an integer may equal if it is reset to 0 once it is no longer needed."""
-    word, past = next(iter(PASTS[slot.holder].items()))
-    for k, K in slot.axes(PROCESS).items() if load == "broadcast" else ():
-        text = f"the number of the latest {word} message of {K} if no {word} message follows that, and else 0"
-        yield Template(smt.ite(smt.lt(past.followed(k), past.known(k)), past.known(k), smt.ZERO), text)
+    word, past = _own_past(slot)
+    if load == "broadcast":
+        for k, k_name in slot.axes(PROCESS).items():
+            text = f"the number of the latest {word} message of {k_name} if no {word} message follows that, and else 0"
+            yield Template(smt.ite(smt.lt(past.followed(k), past.known(k)), past.known(k), smt.ZERO), text)
 
 
 def predicate_templates(slot: Slot) -> Iterator[Template]:
     """Yield complete statements about an integer slot, such as "it is 0 or the number of a message to d"."""
-    x, (word, past) = slot.value, next(iter(PASTS[slot.holder].items()))
-    for (k, K), (d, D) in permutations(slot.processes.items(), 2):
+    x = slot.value
+    word, past = _own_past(slot)
+    for (k, k_name), (d, d_name) in permutations(slot.processes.items(), 2):
         is_bounded = le(x, maximum(past.covered(k, d), past.latest(k, d)))
-        yield Template(or_(eq(x, smt.ZERO), DEST(k, x, d)), f"is 0 or the number of a message of {K} to {D}")
-        yield Template(is_bounded, f"counts only messages of {K} up to some {word} message to {D}")
+        yield Template(or_(eq(x, smt.ZERO), DEST(k, x, d)), f"is 0 or the number of a message of {k_name} to {d_name}")
+        yield Template(is_bounded, f"counts only messages of {k_name} up to some {word} message to {d_name}")
 
 
 def known_message_templates(slot: Slot) -> Iterator[Template]:
     """Yield "the set names only messages in the past": a weak statement, easy to prove and often enough."""
-    word, past = next(iter(PASTS[slot.holder].items()))
-    for (k, K), (t, T) in product(slot.axes(PROCESS).items(), slot.axes(INT).items()):
-        yield Template(smt.implies(slot.value, past.has(k, t)), f"only if {K}.{T} is {word}")
+    word, past = _own_past(slot)
+    for (k, k_name), (t, t_name) in product(slot.axes(PROCESS).items(), slot.axes(INT).items()):
+        yield Template(smt.implies(slot.value, past.has(k, t)), f"only if {k_name}.{t_name} is {word}")
 
 
 class _NamedMessage(NamedTuple):
@@ -136,82 +154,96 @@ def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
 
 def _group_templates(slot: Slot) -> Iterator[Template]:
     """Yield statements about an index that is a set of processes."""
-    for g, G in slot.axes(smt.GROUP).items():
+    for g, g_name in slot.axes(smt.GROUP).items():
         p, q = smt.fresh(PROCESS), smt.fresh(PROCESS)
         has_two_members = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
-        yield Template(has_two_members, f"the group {G} has two members or more")
-        yield Template(exists([p], MEMBER(g, p)), f"the group {G} has a member")
+        yield Template(has_two_members, f"the group {g_name} has two members or more")
+        yield Template(exists([p], MEMBER(g, p)), f"the group {g_name} has a member")
         for word, past in PASTS[slot.holder].items():
             has_message = exists([p], le(smt.ONE, LATEST_IN(p, past.known(p), g)))
-            yield Template(has_message, f"some {word} message is in the group {G}")
+            yield Template(has_message, f"some {word} message is in the group {g_name}")
 
 
 def _exact_counts(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the `integer_templates` that are neither 0 nor a mere bound."""
-    return (one for one in integer_templates(slot, load) if not one.when and one.term is not smt.ZERO)
+    return (
+        template for template in integer_templates(slot, load) if not template.when and template.term is not smt.ZERO
+    )
 
 
 def _count_index_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield comparisons of an integer index with the counts of the past."""
-    for t, T in slot.axes(INT).items():
-        yield Template(le(smt.ZERO, t), f"{T} is not negative")
+    for t, t_name in slot.axes(INT).items():
+        yield Template(le(smt.ZERO, t), f"{t_name} is not negative")
         for term, text, _ in _exact_counts(slot, load):
-            yield Template(within(t, term), f"{T} is from 1 to {text}")
-            yield Template(le(t, term), f"{T} is at most {text}")
-            yield Template(eq(t, term), f"{T} is {text}")
-            yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+            yield Template(within(t, term), f"{t_name} is from 1 to {text}")
+            yield Template(le(t, term), f"{t_name} is at most {text}")
+            yield Template(eq(t, term), f"{t_name} is {text}")
+            yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{t_name} is {text}, and not 0")
 
 
 def _indexed_messages(slot: Slot) -> list[_NamedMessage]:
     """Return the messages that the indices may identify. With two process indices, one is taken to be the sender."""
     senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
     return [
-        _NamedMessage(k, t, f"{K}.{T}" if len(K) == 1 else f"message {T} of {K}")
-        for t, T in slot.axes(INT).items()
-        for k, K in senders.items()
+        _NamedMessage(k, t, f"{k_name}.{t_name}" if len(k_name) == 1 else f"message {t_name} of {k_name}")
+        for t, t_name in slot.axes(INT).items()
+        for k, k_name in senders.items()
     ]
 
 
 def _message_templates(slot: Slot, messages: Sequence[_NamedMessage]) -> Iterator[Template]:
     """Yield statements about each of the messages, and then about each pair."""
-    for k, t, M in messages:
+    for k, t, message_name in messages:
         for word, past in PASTS[slot.holder].items():
             is_last = and_(past.has(k, t), smt.lt(past.followed(k), t))
-            yield Template(is_last, f"{M} is {word}, and no {word} message follows it")
-        for d, D in slot.processes.items():
+            yield Template(is_last, f"{message_name} is {word}, and no {word} message follows it")
+        for d, d_name in slot.processes.items():
             if d is not k:
-                yield from _destination_templates(slot, k, t, d, M, D)
-                yield Template(DEST(k, t, d), f"{M} goes to {D}")
+                yield from _destination_templates(slot, k, t, d, message_name, d_name)
+                yield Template(DEST(k, t, d), f"{message_name} goes to {d_name}")
         d = smt.fresh(PROCESS)
-        for_some_process = _destination_templates(slot, k, t, d, M, "some process")
+        for_some_process = _destination_templates(slot, k, t, d, message_name, "some process")
         yield from (Template(exists([d], each.term), each.text) for each in for_some_process)
-    for (k, t, M), (q, u, N) in permutations(messages, 2):
+    for (k, t, message_name), (q, u, other_name) in permutations(messages, 2):
         if t is not u and k is not q:
-            yield Template(within(t, CLOCK(q, u, k)), f"{M} is in the past of {N}")
+            yield Template(within(t, CLOCK(q, u, k)), f"{message_name} is in the past of {other_name}")
 
 
 def _some_message_templates(slot: Slot) -> Iterator[Template]:
     """Yield statements that some message exists, for a slot whose indices identify none."""
-    word, past = next(iter(PASTS[slot.holder].items()))
-    for k, K in slot.axes(PROCESS).items():
-        yield Template(smt.lt(past.followed(k), past.known(k)), f"some {word} message of {K} is followed by no other")
-    for d, D in slot.processes.items():
+    word, past = _own_past(slot)
+    for k, k_name in slot.axes(PROCESS).items():
+        yield Template(
+            smt.lt(past.followed(k), past.known(k)), f"some {word} message of {k_name} is followed by no other"
+        )
+    for d, d_name in slot.processes.items():
         q, t = smt.fresh(PROCESS), smt.fresh(INT)
-        for k, M in ((q, "some message"), *((k, f"some message of {K}") for k, K in slot.processes.items())):
-            yield from (Template(exists([q, t], x.term), x.text) for x in _destination_templates(slot, k, t, d, M, D))
+        for k, message_name in (
+            (q, "some message"),
+            *((k, f"some message of {k_name}") for k, k_name in slot.processes.items()),
+        ):
+            yield from (
+                Template(exists([q, t], template.term), template.text)
+                for template in _destination_templates(slot, k, t, d, message_name, d_name)
+            )
 
 
-def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
-    """Yield what may be known of the delivery of message k.t (printed as M) at process d (printed as D)."""
-    word, past = next(iter(PASTS[slot.holder].items()))
+def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, message_name: str, d_name: str) -> Iterator[Template]:
+    """Yield what may be known of the delivery of message k.t at process d, given their printed names."""
+    word, past = _own_past(slot)
     is_in_past_for_d = and_(past.has(k, t), DEST(k, t, d))
-    yield Template(is_in_past_for_d, f"{M} is {word} and goes to {D}")
+    yield Template(is_in_past_for_d, f"{message_name} is {word} and goes to {d_name}")
     for other_word, other in list(PASTS[slot.holder].items())[1:]:
-        yield Template(and_(other.has(k, t), DEST(k, t, d)), f"{M} is {other_word} and goes to {D}")
-    yield Template(and_(DEST(k, t, d), le(t, past.seen(k, d))), f"{M} is known to be delivered at {D}")
-    yield Template(past.pending(k, t, d), f"{M} is {word}, goes to {D}, and is not known to be delivered there")
-    yield Template(past.required(k, t, d), f"{M} is required for {D}")
+        yield Template(and_(other.has(k, t), DEST(k, t, d)), f"{message_name} is {other_word} and goes to {d_name}")
+    yield Template(and_(DEST(k, t, d), le(t, past.seen(k, d))), f"{message_name} is known to be delivered at {d_name}")
+    yield Template(
+        past.pending(k, t, d), f"{message_name} is {word}, goes to {d_name}, and is not known to be delivered there"
+    )
+    yield Template(past.required(k, t, d), f"{message_name} is required for {d_name}")
     if slot.holder == CONTROL:
         required_by_third_party = and_(past.required(k, t, d), not_(DEST(SENDER, NUMBER, d)))
-        yield Template(required_on_copy(k, t, d), f"{M} is required on this copy for {D}")
-        yield Template(required_by_third_party, f"{M} is required for {D}, to which the message does not go")
+        yield Template(required_on_copy(k, t, d), f"{message_name} is required on this copy for {d_name}")
+        yield Template(
+            required_by_third_party, f"{message_name} is required for {d_name}, to which the message does not go"
+        )

@@ -1,9 +1,11 @@
-"""Evaluates SMT terms with NumPy, in many finite interpretations and for many variable assignments at once.
+"""Evaluates SMT terms with NumPy, in many sampled states and for many values of their variables at once.
 
-An interpretation gives each uninterpreted function a table of values, as in one sampled state of a model. The work
-is done on *rows*, as in a database query: a row is one interpretation with a value for each variable, and a term
-evaluates to an array with one value per row. To find all k and t with LOG(k, t), `find_assignments` starts with one
-row per interpretation, and repeats each for every k, and then for every t. After each variable it drops the rows
+The search tries thousands of guessed clauses on thousands of states, for which trusted/smt/evaluation.py is too slow.
+An *interpretation* is one such state: a table of values for each uninterpreted function.
+
+The work is done on *rows*, as in a database query: a row is one interpretation with a value for each variable, and a
+term evaluates to an array with one value per row. To find all k and t with LOG(k, t), `find_assignments` starts with
+one row per interpretation, and repeats each for every k, and then for every t. After each variable it drops the rows
 that already fail a part of the test, so that their number stays small.
 """
 
@@ -112,7 +114,8 @@ class InterpretationBatch:
             columns = columns if axes is None else [columns[i] for i in axes]
             keys, first = np.unique(_hash_rows([index, *columns]), return_index=True)
             self._lookup_tables[symbol, axes] = keys, values[first].astype(bool if symbol.sort == BOOL else np.int64)
-        (keys, values), queries = self._lookup_tables[symbol, axes], _hash_rows([interpretation, *args])
+        keys, values = self._lookup_tables[symbol, axes]
+        queries = _hash_rows([interpretation, *args])
         # Leaving out the last key keeps each position within the table.
         at = np.searchsorted(keys[:-1], queries)
         if symbol.sort == PROCESS and args:  # a missing process defaults to the argument, as in `shapes.to_cells`
@@ -125,6 +128,7 @@ class InterpretationBatch:
         distinct = Assignments(interpretation, dict(zip(binder.params, args, strict=True))).select(first)
         # An extra variable carries each row's index through the search, to tell which rows have a witness.
         row = smt.fresh(INT)
-        distinct.variables[row], found = np.arange(len(first)), np.zeros(len(first), bool)
+        distinct.variables[row] = np.arange(len(first))
+        found = np.zeros(len(first), bool)
         found[self.find_assignments(binder.bound, binder.body, distinct).variables[row]] = True
         return found[inverse]

@@ -1,10 +1,18 @@
-"""Runs the Python model while maintaining the ghost counters, to sample states and to recheck a proved invariant.
+"""Runs the Python model while counting its packets and messages, to sample states and to test a proved invariant.
 
-Ghost counters are global counts of packets and messages that exist only in the proof. A packet is a copy (a message to
-one destination) or a signal (a control message). A sample is an interpretation: tables of the theory's functions.
+The theory (trusted/theories/ghost_counters/axioms.py) has *ghost counters*: global counts that exist only in the proof,
+such as packets(q, d). `GhostObserver` keeps their concrete values as tables, and saves them whenever a packet leaves. A
+guess such as "the number on this signal is packets(sender, receiver)" is then evaluated with those saved values (THEN),
+and a guess about a state with the current ones (NOW).
 
-`GhostObserver` keeps the counters of axioms.py as tables, such as packets(q, d), and saves them whenever a packet
-leaves. The interpretation of a packet has those saved values as THEN, and the current ones as NOW.
+Terms:
+
+- A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). The packet that a
+  step receives comes from SENDER.
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
 """
 
 from __future__ import annotations
@@ -61,7 +69,9 @@ class GhostObserver(IteratingObserver):
 
     def __init__(self, loaded: LoadedModel, conditions: GhostConditions, bounds: Bounds) -> None:
         super().__init__(loaded, conditions.protocol, bounds)
-        self.conditions, self.counters, self.at_departure = conditions, Tables(), dict[int, Tables]()
+        self.conditions = conditions
+        self.counters = Tables()
+        self.at_departure = dict[int, Tables]()
 
     def _get(self, symbol: Symbol, *at: int) -> int:
         return self.counters.get(symbol, {}).get(at, 0)
@@ -76,40 +86,52 @@ class GhostObserver(IteratingObserver):
     def take(self, event: Event) -> StepTaken:
         """Take a step, and count its packets in the order that `GhostConditions` assumes."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        p, is_send, state = event.process, isinstance(event, SendEvent), self.run.states[event.process]
+        p, is_send = event.process, isinstance(event, SendEvent)
+        state_before = self.run.states[p]
         taken = Observer.take(self, event)
         self.transmitted = taken.transmitted
-        known = {(p, k): t for (k,), t in count_by_sender(self.run.pasts[p]).items()}
-        copies, signals = [x for x in taken.transmitted if x.sent], [[x] for x in taken.transmitted if not x.sent]
-        if len(signals) > 1:  # the run has sorted them by their receivers
-            order = self._call_model(p, state, taken)[event.alternative].packets
+        # The copies of a message leave together, and each signal by itself.
+        copies = [transit for transit in taken.transmitted if transit.sent]
+        signals = [[transit] for transit in taken.transmitted if not transit.sent]
+        if len(signals) > 1:  # the run has sorted them by their receivers, so ask the model for their order
+            order = self._call_model(p, state_before, taken)[event.alternative].packets
             signals.sort(key=lambda group: order.index(group[0].packet))
-        # The copies of a message leave together, and each signal by itself. For each such group: save the counters as
-        # "then", count its packets, and record their pasts. KNOWN is updated along with the copies.
+        known = {(p, k): t for (k,), t in count_by_sender(self.run.pasts[p]).items()}
         for group in [*signals, copies] if is_send and self.conditions.signals_first else [copies, *signals]:
-            pairs = zip(*map(counter_symbols, ("then", "now")), strict=True)
-            then = {old: self.counters.get(new, {}) for old, new in pairs}
-            self.at_departure = self.at_departure | {one.number: then for one in group}
+            self._save_counters(group)
             self._set(KNOWN, known if group is copies else {})
-            for d in (one.packet.to for one in group):
-                position = self._increment(PACKETS, p, d)
-                self._set(PACKET_PAST, {(p, d, position, k): self._get(KNOWN, p, k) for k in self.run.processes})
+            self._count_packets(p, group)
             if is_send and group is copies and taken.message:
                 self._number_message(*taken.message)
         return taken
+
+    def _save_counters(self, leaving: list[Transit]) -> None:
+        """Save the current counters as the THEN of these packets."""
+        pairs = zip(counter_symbols("then"), counter_symbols("now"), strict=True)
+        saved = {then: self.counters.get(now, {}) for then, now in pairs}
+        self.at_departure = self.at_departure | {transit.number: saved for transit in leaving}
+
+    def _count_packets(self, p: int, leaving: list[Transit]) -> None:
+        """Give each packet the next position on its channel from p, and record its causal past."""
+        for transit in leaving:
+            d = transit.packet.to
+            position = self._increment(PACKETS, p, d)
+            self._set(PACKET_PAST, {(p, d, position, k): self._get(KNOWN, p, k) for k in self.run.processes})
 
     def _number_message(self, p: int, t: int, dests: frozenset[int]) -> None:
         """Give message t of p the next position among all messages, and among those to each destination."""
         self._set(LATEST, {(p, t, d): t if d in dests else self._get(LATEST, p, t - 1, d) for d in self.run.processes})
         # `to` has the further arguments of a numbering: none for AMONG_ALL, and the destination for AMONG_ADDRESSED.
         for to in ((), *((d,) for d in dests)):
-            numbering, place = AMONG_ADDRESSED if to else AMONG_ALL, self._increment(ADDRESSED if to else MESSAGES, *to)
-            self._set(numbering.position, {(p, t, *to): place})
-            self._set(numbering.sender, {(place, *to): p})
-            self._set(numbering.number, {(place, *to): t})
+            numbering, count = (AMONG_ADDRESSED, ADDRESSED) if to else (AMONG_ALL, MESSAGES)
+            position = self._increment(count, *to)
+            self._set(numbering.position, {(p, t, *to): position})
+            self._set(numbering.sender, {(position, *to): p})
+            self._set(numbering.number, {(position, *to): t})
 
     def _call_model(self, p: int, state: Any, taken: StepTaken) -> tuple[Step, ...]:
-        calls, packet = self.run.calls, taken.taken.packet if taken.taken else None
+        calls = self.run.calls
+        packet = taken.taken.packet if taken.taken else None
         if packet is None:
             return calls.send(state, taken.message) if taken.message else calls.internal(p, state)
         return calls.receive(state, packet) if isinstance(packet, Packet) else calls.signal(state, packet)
@@ -134,8 +156,8 @@ class GhostObserver(IteratingObserver):
                 tables[KIND] = {(): kind}
         if p is not None:
             # p has taken each packet that was transmitted to it and is no longer in transit.
-            inbox = (x for x in run.in_transit.values() if x.packet.to == p)
-            in_transit = {(x.packet.sender, self._channel_position(x)) for x in inbox}
+            inbox = (transit for transit in run.in_transit.values() if transit.packet.to == p)
+            in_transit = {(transit.packet.sender, self._channel_position(transit)) for transit in inbox}
             positions = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
             tables[IDLE] = {(): True}
             tables[TAKEN] = {at: True for at in positions if at not in in_transit}
@@ -152,10 +174,10 @@ class GhostObserver(IteratingObserver):
     ) -> Iterator[tuple[str, Interpretation]]:
         """Yield the interpretations of these processes and packets, and of the system, each with what it is of."""
         yield from ((STATE, self.interpret(p)) for p in processes)
-        yield from ((CONTROL if one.sent else SIGNAL, self.interpret(None, one)) for one in transits)
+        yield from ((CONTROL if transit.sent else SIGNAL, self.interpret(None, transit)) for transit in transits)
         if token := self.conditions.token:
             run = self.run
-            tokens = sum(self.find_handler(None, one).kind in token.kinds for one in run.in_transit.values())
+            tokens = sum(self.find_handler(None, transit).kind in token.kinds for transit in run.in_transit.values())
             for p, state in run.states.items():
                 tabulate(self.protocol.state, state, STATE, tables := Tables())
                 if Interpretation(len(run.processes), [], tables, {ME: p}).evaluate(token.held):
@@ -164,7 +186,9 @@ class GhostObserver(IteratingObserver):
 
     def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas allow each of Python's steps, with recursive calls before or after it."""
-        iterations = [one for one in self.protocol.handlers if one.name in (RECURSION_BEFORE, RECURSION_AFTER)]
+        iterations = [
+            handler for handler in self.protocol.handlers if handler.name in (RECURSION_BEFORE, RECURSION_AFTER)
+        ]
         if not iterations or not target:
             return super().agrees(handler, p, arg, target, samples)
 
@@ -183,7 +207,9 @@ class GhostObserver(IteratingObserver):
             for result in results:
                 if name == RECURSION_AFTER and target <= set(results):
                     break
-                results += {x for one in iterations if one.name == name for x in successors(one, result)} - set(results)
+                results += {
+                    x for handler in iterations if handler.name == name for x in successors(handler, result)
+                } - set(results)
             return results
 
         before = closure(
@@ -208,7 +234,7 @@ def sample_with_counters(
         found = list(observer.interpret_all([1], ()))
         for before, taken, p in checked_steps(observer, seed, samples, on_progress):
             # Steps that transmit a signal may be rare, so they are compared with the formulas in the later runs too.
-            if any(not one.sent for one in taken.transmitted):
+            if any(not transit.sent for transit in taken.transmitted):
                 signal_steps += 1
                 if seed >= len(COMPARED_RUNS) and signal_steps <= MIN_SIGNAL_STEPS:
                     compare_calls(before, taken, p, samples)

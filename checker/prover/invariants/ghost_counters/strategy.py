@@ -1,7 +1,16 @@
-"""The proof strategy with ghost counters, for models whose signals wait, carry vectors or pass a token.
+"""The proof strategy for a model whose signals wait, carry vectors or pass a token.
 
-Signals are control messages. Ghost counters exist only in the proof, and count packets and messages globally. A copy is
-a message to one destination. In a *prompt* model, copies leave in their send and are delivered on receipt.
+The numbers of such a model often count packets, or all the messages of the system, which no causal past records. Its
+theory (trusted/theories/ghost_counters) adds *ghost counters* for them, which exist only in the proof. It applies only
+to a *prompt* model, in which copies leave in their send and are delivered on receipt. `create_ghost_strategy` decides
+whether it is worth trying before the general strategy for models with signals.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- A *hint* is a candidate for the invariant that the user has written.
 """
 
 from __future__ import annotations
@@ -14,7 +23,6 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import SendEvent
 from precede.proofs.framework.solver import defer_signals
-from ...trusted.assumptions import TERMINATION_HYPOTHESIS
 from ...trusted.smt.solver import is_valid
 from ...trusted.symexec.errors import Unsupported
 from ...trusted.symexec.translation.handlers import SymbolicProtocol
@@ -55,8 +63,6 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
     def __init__(self, problem: Problem, conditions: GhostConditions, on_progress: Callable[[str], None]) -> None:
         super().__init__(problem, conditions.protocol, on_progress)
         self.conditions, self.notes = conditions, NOTES
-        if any(one.name in ITERATION_STEPS for one in self.encoding.handlers):
-            self.lemmas = [TERMINATION_HYPOTHESIS]
 
     def is_local(self, conjunct: Conjunct) -> bool:
         """Return False: the causal pasts that `check` computes do not count signals."""
@@ -78,17 +84,24 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Yield whether the conjuncts hold after a shortest run to each global state within `sends` sends."""
         start = GhostObserver(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
-        for one in (one for level in explore_levels(start, self.on_progress) for one in level):
+        for one in (observer for level in explore_levels(start, self.on_progress) for observer in level):
             self.on_progress("checking the invariant")
             samples = one.interpret_all(one.run.processes, one.transmitted)  # older packets were checked as they left
-            yield all(x.evaluate(c.formula) for holder, x in samples for c in conjuncts if c.holder == holder)
+            yield all(
+                x.evaluate(conjunct.formula)
+                for holder, x in samples
+                for conjunct in conjuncts
+                if conjunct.holder == holder
+            )
 
 
 def create_ghost_strategy(
     problem: Problem, on_progress: Callable[[str], None]
 ) -> GhostCounterStrategy | Unsupported | None:
     """Return the strategy; None if it does not apply or adds nothing; an Unsupported if translation fails."""
-    loaded, model, bounds = problem.calls.loaded, problem.calls.model, problem.bounds
+    loaded = problem.calls.loaded
+    model = problem.calls.model
+    bounds = problem.bounds
     if model.direct or not covers_model(problem) or not overrides(model, SIGNAL):
         return None
     if not _seems_prompt(loaded, bounds):
@@ -103,10 +116,11 @@ def create_ghost_strategy(
         conditions = GhostConditions(protocol, bounds)
         payload = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
         waits = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
-    strategy = GhostCounterStrategy(problem, conditions, on_progress)
-    # The network theory is left to handle the rest. This one adds something for loops and recursion (the lemma), for
-    # signals with vectors or sets, and for signals with numbers if signals can wait or there is a token.
-    return strategy if strategy.lemmas or any(symbol.takes or waits or conditions.token for symbol in payload) else None
+    # The network theory is left to handle the rest. This one adds something for loops and recursion, for signals with
+    # vectors or sets, and for signals with numbers if signals can wait or there is a token.
+    has_loops = any(handler.name in ITERATION_STEPS for handler in protocol.handlers)
+    adds_something = has_loops or any(symbol.takes or waits or conditions.token for symbol in payload)
+    return GhostCounterStrategy(problem, conditions, on_progress) if adds_something else None
 
 
 def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
@@ -117,6 +131,9 @@ def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
             taken = observer.run.take(event)
             dests = sorted(event.dests) if isinstance(event, SendEvent) else []
             delivered = (taken.message,) if taken.taken and taken.message else ()
-            if ([one.packet.to for one in taken.transmitted if one.sent], taken.delivered) != (dests, delivered):
+            if ([transit.packet.to for transit in taken.transmitted if transit.sent], taken.delivered) != (
+                dests,
+                delivered,
+            ):
                 return False
     return True

@@ -1,19 +1,22 @@
 """Defines the statements from which the prover guesses an invariant about all processes and packets of a model.
 
-k, d, q and e are processes, and k.t and q.u are messages: k.t is message t of k. A copy is a message to one
-destination, a signal is a control message, and a slot is one stored variable.
+A guess is a short clause such as "if k.t was sent to d and is delivered at d, then k.t has arrived at d". Each of its
+parts is an `Atom`. A `Family` has a context, here "k.t was sent to d", and lists the atoms that may follow it.
+clauses.py combines them, negated or not, and keeps the clauses that hold in the sampled runs. The families are in
+templates.py, queue_templates.py and link_templates.py. Z3 must prove every clause that is used, so they decide only
+which proofs are found.
 
-A guess is a short clause such as "if k.t was sent to d and is delivered at d, then k.t has arrived at d". Each of
-its parts is an `Atom`. A `Family` has a context, here "k.t was sent to d", and lists the atoms that may follow it.
-houdini.py combines them, negated or not, and keeps the clauses that hold in the sampled runs. Z3 must then prove
-every clause that is used, so the templates decide only which proofs are found, and cannot make one wrong.
+The model's own variables enter as `Relation`s. If each process buffers pairs (sender, number) in a set B, one atom is
+"B of d has (k, t)". The tuple that identifies an entry is its *key*. The `hidden` parts of a key are wildcards: "B of d
+has (k, _)" means that some entry has the sender k.
 
-The model's own variables enter as `Relation`s. If each process buffers pairs (sender, number) in a set B, one atom
-is "B of d has (k, t)". The tuple that identifies an entry is its *key*. `hidden` parts of a key are wildcards: "B of
-d has (k, _)" means that some entry has the sender k.
+Terms:
 
-The families are in templates.py for most models, in queue_templates.py for queues whose entries store flags or numbers,
-and in link_templates.py for second copies.
+- k, d, q and e are processes. k.t is message number t of k, and q.u is another message.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- A *shape* is the inferred type of a stored value.
 """
 
 from __future__ import annotations
@@ -156,30 +159,41 @@ def _format_entry(shape: Shape, names: Sequence[str]) -> str:
 
 def comparison_atoms(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> Iterator[Atom]:
     """Yield comparisons of the counters and vectors of k and d, and of the scalars on the copy."""
-    for slot in (slot for slot in find_slots(protocol.state, STATE, STATE) if slot.symbol not in skipped):
-        for p, other in ((k, d), (d, k)) if slot.symbol.takes in ((), (PROCESS,)) and slot.present is smt.TRUE else ():
-            # A vector of one of the two processes is read at the other: V[d] of k, and V[k] of d.
-            index = [other] * len(slot.symbol.takes)
-            stored = global_symbol(slot.symbol)(p, *index)
-            text = f"{slot.describe(list(map(format_term, index)))} of {format_term(p)} is"
-            if stored.sort == PROCESS:
-                yield Atom(eq(stored, other), f"{text} {format_term(other)}")
-            if stored.sort == INT:
-                for n in range(3):  # a counter is most often tested for being 0
-                    yield Atom(le(smt.constant(n), stored), f"{text} at least {n}", 1.3 if n == 1 else 2.3)
-            if stored.sort == INT and (index or p is k):
-                yield Atom(le(t, stored), text + " at least {t}", 1.1)
-                yield Atom(lt(t, stored), text + " above {t}", 2.1)
-                yield Atom(le(stored, KNOWN(k, k)), text + " at most the count of messages of {k}", 2.1)
-            if stored.sort == INT and index:
-                place = " at least the place of {k}.{t} among the messages of {k} to {d}"
-                yield Atom(and_(sent(k, t, d), le(COUNT_TO(k, t, d), stored)), text + place, 2.2)
-                count = COUNT_TO(k, KNOWN(k, k), d)
-                yield Atom(le(stored, count), text + " at most the count of messages of {k} to {d}", 2.2)
-    for slot in (slot for slot in find_slots(protocol.control, CONTROL, CONTROL) if not slot.symbol.takes):
-        stored, text = global_symbol(slot.symbol)(k, t, d), "{k}.{t} has left for {d} with " + slot.text
-        for value in (smt.TRUE, smt.FALSE) if stored.sort == BOOL else ():
-            yield Atom(and_(TRANSMITTED(k, t, d), eq(stored, value)), f"{text} = {format_term(value)}")
+    for slot in find_slots(protocol.state, STATE, STATE):
+        is_scalar_or_vector = slot.symbol.takes in ((), (PROCESS,)) and slot.present is smt.TRUE
+        if is_scalar_or_vector and slot.symbol not in skipped:
+            yield from _variable_atoms(slot, owner=k, other=d)
+            yield from _variable_atoms(slot, owner=d, other=k)
+    for slot in find_slots(protocol.control, CONTROL, CONTROL):
+        if not slot.symbol.takes:
+            stored = global_symbol(slot.symbol)(k, t, d)
+            text = "{k}.{t} has left for {d} with " + slot.text
+            if stored.sort == BOOL:
+                for value in (smt.TRUE, smt.FALSE):
+                    yield Atom(and_(TRANSMITTED(k, t, d), eq(stored, value)), f"{text} = {format_term(value)}")
+
+
+def _variable_atoms(slot: Slot, owner: Term, other: Term) -> Iterator[Atom]:
+    """Yield comparisons of a variable of the process `owner`. A vector is read at the `other` one: V[d] of k."""
+    is_vector = bool(slot.symbol.takes)
+    index = [other] if is_vector else []
+    stored = global_symbol(slot.symbol)(owner, *index)
+    text = f"{slot.describe(list(map(format_term, index)))} of {format_term(owner)} is"
+    if stored.sort == PROCESS:
+        yield Atom(eq(stored, other), f"{text} {format_term(other)}")
+    if stored.sort != INT:
+        return
+    for n in range(3):  # a counter is most often tested for being 0
+        yield Atom(le(smt.constant(n), stored), f"{text} at least {n}", 1.3 if n == 1 else 2.3)
+    if is_vector or owner is k:  # it may count messages of k
+        yield Atom(le(t, stored), text + " at least {t}", 1.1)
+        yield Atom(lt(t, stored), text + " above {t}", 2.1)
+        yield Atom(le(stored, KNOWN(k, k)), text + " at most the count of messages of {k}", 2.1)
+    if is_vector:  # it may count the messages of the channel from k to d
+        position = " at least the place of {k}.{t} among the messages of {k} to {d}"
+        yield Atom(and_(sent(k, t, d), le(COUNT_TO(k, t, d), stored)), text + position, 2.2)
+        count = COUNT_TO(k, KNOWN(k, k), d)
+        yield Atom(le(stored, count), text + " at most the count of messages of {k} to {d}", 2.2)
 
 
 DELIVERED = Atom(delivered(k, t, d), "{k}.{t} is delivered at {d}", 0.8)

@@ -1,4 +1,12 @@
-"""Finds the short clauses that are true in all sampled global states."""
+"""Finds the short clauses over some atoms that are true in all sampled global states.
+
+A `Family` (atoms.py) lists statements such as A = "k.t is delivered at d" and B = "k.t has arrived at d", where k.t is
+message t of process k. This module evaluates them for all k, t and d in all samples, which gives a truth table. A
+*cube* is a conjunction of atoms or their negations. If no row of the table satisfies the cube "A and not B", then its
+negation, the clause "if A, then B", is a candidate for the invariant. Only minimal cubes are kept.
+
+houdini.py then asks for the candidates that rule out a counterexample to induction (`find_excluding`).
+"""
 
 from __future__ import annotations
 
@@ -47,9 +55,9 @@ class ClauseCandidates:
         each literal those that make it true. A cube occurs in a sample exactly if the sets of its literals intersect.
         """
         terms, rows = self._terms, set[bytes]()
-        for one in samples:
-            if len((assignments := one.find_assignments(self.family.bound, self._context)).interpretation):
-                rows.update(map(bytes, np.column_stack(one.evaluate(terms, assignments))))
+        for sample in samples:
+            if len((assignments := sample.find_assignments(self.family.bound, self._context)).interpretation):
+                rows.update(map(bytes, np.column_stack(sample.evaluate(terms, assignments))))
         table = np.frombuffer(b"".join(rows), bool).reshape(-1, len(terms))
         all_rows, *columns = (int.from_bytes(np.packbits(column).tobytes()) for column in table.T)
         return all_rows, [mask for column in columns for mask in (column, all_rows ^ column)]
@@ -65,9 +73,10 @@ class ClauseCandidates:
     def find_excluding(self, counterexample: InterpretationBatch, excluded: Container[Conjunct]) -> Iterator[Clause]:
         """Yield the candidates that are false in the counterexample, each with its cost, cheapest first."""
         all_rows, masks = self._truth_masks([counterexample])
-        for cube in self.cubes if all_rows else ():
-            if reduce(and_, map(masks.__getitem__, cube), all_rows) and self._to_conjunct(cube) not in excluded:
-                yield Clause(self._cost(cube), self._to_conjunct(cube))
+        if all_rows:
+            for cube in self.cubes:
+                if reduce(and_, map(masks.__getitem__, cube), all_rows) and self._to_conjunct(cube) not in excluded:
+                    yield Clause(self._cost(cube), self._to_conjunct(cube))
 
     def _to_conjunct(self, cube: Cube) -> Conjunct:
         """Negate a cube: "never A and B and not C" becomes the clause "if A and B, then C"."""
@@ -99,17 +108,18 @@ def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[C
     yield from () if all_rows else [()]
     for length in range(1, size + 1):
         longer_seen_cubes = {}
-        for cube, mask in seen_cubes.items() if len(seen_cubes) < MAX_CUBES else ():
-            next_atom = cube[-1] // 2 + 1 if cube else 0  # atoms ascend, so that each combination is built once
-            for literal in range(2 * next_atom, len(masks)):
-                joint = mask & masks[literal]
-                # A literal that excludes no sample adds nothing, to this cube or to any shorter part of it.
-                if joint != mask and (length < size or not joint):
-                    longer = (*cube, literal)
-                    # Each part with one literal less must occur, and in more samples than the whole.
-                    if all(seen_cubes.get(part, joint) != joint for part in combinations(longer, length - 1)):
-                        if joint:
-                            longer_seen_cubes[longer] = joint
-                        else:
-                            yield longer
+        if len(seen_cubes) < MAX_CUBES:
+            for cube, mask in seen_cubes.items():
+                next_atom = cube[-1] // 2 + 1 if cube else 0  # atoms ascend, so that each combination is built once
+                for literal in range(2 * next_atom, len(masks)):
+                    joint = mask & masks[literal]
+                    # A literal that excludes no sample adds nothing, to this cube or to any shorter part of it.
+                    if joint != mask and (length < size or not joint):
+                        longer = (*cube, literal)
+                        # Each part with one literal less must occur, and in more samples than the whole.
+                        if all(seen_cubes.get(part, joint) != joint for part in combinations(longer, length - 1)):
+                            if joint:
+                                longer_seen_cubes[longer] = joint
+                            else:
+                                yield longer
         seen_cubes = longer_seen_cubes

@@ -1,4 +1,20 @@
-"""Tests the translation: compares the steps of the formulas with those of the Python model."""
+"""Tests the translation of a model with buffers, relays or signals, on the calls of a random run.
+
+For each call, step_evaluation.py computes the steps that the formulas allow. They must be exactly the steps that the
+Python method returns: the same new state, packets and deliveries. On a mismatch the model is reported as unsupported,
+so that nothing is proved about the wrong formulas.
+
+Throughout, p is the process that is called, `arg` the packet offered to it or the message that it sends, and `target`
+the steps that Python returned.
+
+Terms:
+
+- A *signal* is a control message, such as an acknowledgement.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
+- A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
+"""
 
 from __future__ import annotations
 

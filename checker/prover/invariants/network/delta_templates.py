@@ -1,11 +1,19 @@
-"""Invariant templates for a model that transmits only differences from its previous message on a channel.
+"""Guesses invariants for a model that transmits only differences from its previous message on a channel.
 
-They relate the sender's variables to the full value that each receiver has decoded ("rebuilt") from the differences. A
-copy is a message to one destination, TO; the sender is ME. A slot is one stored variable, such as a matrix.
+For example, a sender may transmit only the items of its vector V that have changed since its last copy to d, and the
+receiver rebuilds V from them. The differences say little by themselves. So the proof is about a wrapper of the model
+(`DecodingModel`), whose copies also carry the rebuilt vector, and whose senders remember it for each
+receiver in `rebuilt_by`. `extend_problem` builds that wrapper. `find_candidates` guesses that `rebuilt_by[d]` agrees
+with V, except in the items that the next copy to d would carry.
 
-For example, a sender may transmit only the items of its vector V that have changed since its last copy to d. Those
-say little by themselves, so the proof is about a wrapper (`DecodingModel`) whose copies also carry the
-decoded vector. The templates here say that this agrees with V, except in items that the next copy would carry.
+Terms:
+
+- ME is the process that takes the step.
+- A *copy* is message NUMBER of process SENDER on its way to one destination, TO.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- A *path* is the dotted name of a part of a stored value, such as `state.clock`.
+- The *encoding* is the model translated into formulas; for a model with buffers, relays or control messages, a
+  *protocol*.
 """
 
 from __future__ import annotations
@@ -38,7 +46,6 @@ from .sampling import sample_protocol
 OWN, REBUILT, SENT = f"{STATE}.state", f"{STATE}.rebuilt_by", f"{CONTROL}.sent"
 """The paths of the model's own state, of the values that its receivers decode, and of the transmitted differences."""
 NOTE = "control.rebuilt is what the receiver makes of control.sent; rebuilt_by[d] is that value of the last copy to d"
-LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sender would rebuild from them"
 
 
 def extend_problem(
@@ -48,7 +55,9 @@ def extend_problem(
 
     Return None if the model decodes nothing.
     """
-    loaded, bounds, channel = problem.calls.loaded, problem.bounds, problem.calls.channel_rule
+    loaded = problem.calls.loaded
+    bounds = problem.bounds
+    channel = problem.calls.channel_rule
     if not channel.startswith("fifo") or (isinstance(encoding, SymbolicProtocol) and encoding.traffic.second_copies):
         return None
     with suppress(Unsupported):
@@ -90,12 +99,16 @@ def find_candidates(
 def _receive_needs_differences(protocol: SymbolicProtocol) -> bool:
     """Return whether the proof that `receive` cannot fail reads the transmitted differences."""
     obligations = protocol.handler("receive").obligations
-    return any(symbol.name.startswith(SENT) for one in obligations for symbol in one.formula.symbols)
+    return any(symbol.name.startswith(SENT) for obligation in obligations for symbol in obligation.formula.symbols)
 
 
 def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     """Yield "the receiver has this value unless the next copy would carry it", and bounds between own numbers."""
-    numbers = [x for x in find_slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is smt.TRUE]
+    numbers = [
+        slot
+        for slot in find_slots(protocol.state, STATE, STATE)
+        if slot.symbol.sort == INT and slot.present is smt.TRUE
+    ]
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
     for slot, rebuilt in product(own, (x for x in numbers if x not in own)):
         if rebuilt.symbol.takes[1:] != slot.symbol.takes:  # it has the slot's indices, after that of the receiver
@@ -119,7 +132,7 @@ def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Itera
     *_, destination = DEST.axes
     only_to_receiver = {DEST: smt.eq(destination, TO)}
     next_number = smt.plus(STATE_PAST.known(ME), 1)
-    for copy in (x for move in protocol.handler("send").moves for x in move.transmissions):
+    for copy in (packet for move in protocol.handler("send").moves for packet in move.transmissions):
         for cell in copy.cells:
             is_membership = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL  # "it has this entry"
             if is_membership and cell.symbol.axes[: len(axes)] == axes and copy.to.op == "var":

@@ -1,4 +1,10 @@
-"""Enumerates all global states within a bound."""
+"""Enumerates all global states of a model within a bound, by breadth-first search.
+
+After a proof, the invariant is evaluated in each of them, as a test that does not rely on Z3. The model checker cannot
+do that, because it does not keep the history that such an invariant reads, such as which packets have arrived. An
+`Observer` (observer.py) does. Its tables are put into batches, so that NumPy evaluates a formula in many states at
+once.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +30,7 @@ def batch_states(processes: int, states: Sequence[Tables]) -> InterpretationBatc
 def explore_batches(start: Observer, on_progress: Callable[[str], None]) -> Iterator[InterpretationBatch]:
     """Yield all global states within the bound, one batch per breadth-first level."""
     for level in explore_levels(start, on_progress):
-        yield batch_states(start.run.bounds.processes, [one.tabulate_state() for one in level])
+        yield batch_states(start.run.bounds.processes, [observer.tabulate_state() for observer in level])
 
 
 def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> Iterator[list[AnyObserver]]:
@@ -33,11 +39,11 @@ def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> It
     while level:
         yield level
         before, level = level, []
-        for one in before:
+        for observer in before:
             on_progress(f"checking the invariant: {len(seen):,} global states")
-            for event in one.run.enabled():
-                if not (isinstance(event, SendEvent) and one.is_in_rendezvous()):
-                    (other := one.fork()).take(event)
+            for event in observer.run.enabled():
+                if not (isinstance(event, SendEvent) and observer.is_in_rendezvous()):
+                    (other := observer.fork()).take(event)
                     if (state := other.run.global_state()) not in seen:
                         seen.add(state)
                         level.append(other)

@@ -1,11 +1,17 @@
 """Picks, from thousands of guessed clauses, the few that Z3 needs to prove a model with buffers, relays or signals.
 
-The guesses are combinations of statements (from atoms.py) that no sampled state shows. If no sample has "k.t
-is delivered at d" without "k.t has arrived at d", one guess is "if it is delivered, then it has arrived".
+This refines the search of base/houdini.py, which gives Z3 all candidates at once. There are too many clauses
+(clauses.py) for that. So a verification condition is first tried with only three or four processes and a few messages,
+a *small scope*, where a failure yields a counterexample state. The cheapest clauses that rule this state out are added,
+until the condition holds there. Only these go to Z3, for the proof with any number of processes.
 
-Z3 cannot handle them all. So a verification condition is first tried with only three or four processes and a few
-messages (a small scope), where a failure yields a counterexample state. The simplest guesses that rule this state out
-are added, until the condition holds there. Only these go to Z3, for the proof with any number of processes.
+Besides clauses about the whole system (SYSTEM), there are *local* candidates about one process or one packet, such as
+"V[k] is the count of known messages of k". They are slow to generate, and so are tried only if clauses do not suffice.
+
+Terms:
+
+- A *signal* is a control message, such as an acknowledgement.
+- A model has *second copies* if one message may reach a process in several packets.
 """
 
 from __future__ import annotations
@@ -51,14 +57,19 @@ class NetworkSearch(InvariantSearch):
     """Proves goals about one protocol. Candidates about one state or copy are generated only when needed."""
 
     def __init__(
-        self, conditions: NetworkConditions, samples: Sequence[InterpretationBatch],
-        create_generators: Callable[[], list[CandidateGenerator]], hints: Sequence[Conjunct],
-        on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
-    ) -> None:  # fmt: skip
+        self,
+        conditions: NetworkConditions,
+        samples: Sequence[InterpretationBatch],
+        create_generators: Callable[[], list[CandidateGenerator]],
+        hints: Sequence[Conjunct],
+        on_progress: Callable[[str], None],
+        effort: int = 1,
+        deadline: float | None = None,
+    ) -> None:
         super().__init__(conditions, [], hints, on_progress, effort, deadline)
 
         def occurs(formula: smt.Term) -> bool:
-            return any(len(one.find_assignments((k, d, t), formula).interpretation) for one in samples)
+            return any(len(sample.find_assignments((k, d, t), formula).interpretation) for sample in samples)
 
         self.clauses: list[ClauseCandidates] = []
         if conditions.traffic.second_copies:
@@ -103,10 +114,10 @@ class NetworkSearch(InvariantSearch):
 
         Clauses (marked SYSTEM) are about the global state; `local` candidates are about one process or one packet.
         """
-        preserved = condition.keeps
+        preserved = condition.preserves
         if preserved is None or preserved.holder == SYSTEM:
             clauses = tuple(x for x in self._conjuncts_in_use(condition) if x.holder == SYSTEM)
-            for conjuncts in (tuple(x for x in clauses if x == preserved), clauses):
+            for conjuncts in (tuple(conjunct for conjunct in clauses if conjunct == preserved), clauses):
                 follows, used = self.solver.solve(condition, conjuncts, 0, QUICK_RESOURCE_LIMIT)
                 yield tuple(conjuncts[i] for i in used) if follows else None
             yield self._prove_with_clauses(condition, ())
@@ -124,8 +135,8 @@ class NetworkSearch(InvariantSearch):
 
     def _conjuncts_in_use(self, condition: Condition) -> list[Conjunct]:
         """Return the conjuncts that other proofs already use."""
-        used = dict.fromkeys(x for conjuncts in self._proofs.values() for x in conjuncts)
-        return [x for x in used if x not in self.dropped and x.holder in condition.holders]
+        used = dict.fromkeys(conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts)
+        return [conjunct for conjunct in used if conjunct not in self.dropped and conjunct.holder in condition.holders]
 
     def _prove_with_clauses(self, condition: Condition, local: Sequence[Conjunct]) -> tuple[Conjunct, ...] | None:
         """Select conjuncts in each small scope in turn; return them once Z3 proves the condition from them."""
@@ -191,7 +202,9 @@ class NetworkSearch(InvariantSearch):
                 break
             example, excluded = scope.extract_model(), {*self.dropped, *conjuncts}
             families = self.clauses if clauses_allowed else ()
-            found = [x for one in families for x in islice(one.find_excluding(example, excluded), CLAUSES_PER_FAMILY)]
+            found = [
+                x for family in families for x in islice(family.find_excluding(example, excluded), CLAUSES_PER_FAMILY)
+            ]
             if not found:
                 return None
             for cost, conjunct in sorted(dict.fromkeys(found), key=lambda one: one.cost)[:CLAUSES_PER_COUNTEREXAMPLE]:
@@ -201,7 +214,7 @@ class NetworkSearch(InvariantSearch):
             return None
         # Minimise: try to do without each added conjunct, the most expensive first.
         for conjunct in sorted(conjuncts[len(in_use) :], key=lambda x: -self._cost_of(x)):
-            others = [x for x in conjuncts if x is not conjunct]
+            others = [other for other in conjuncts if other is not conjunct]
             if (fewer := find_core(others) if conjunct in used else used) is not None:
                 conjuncts, used = others, fewer
         return tuple(used)

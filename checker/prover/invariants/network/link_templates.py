@@ -1,7 +1,20 @@
-"""The templates for a model with second copies or batches; atoms.py has the terms. r is a process that transmits.
+"""Lists the shapes of the clauses that are guessed for a model that passes messages on, as flooding does.
 
-The families say what a process's variables tell about a message, which messages a process has passed on, and in which
-order they stand on a FIFO link. `find_batch_conjuncts` adds what a list of messages contains, and in which order.
+In such a model a message may reach a process in several packets, so the clauses speak of *links*: "r has transmitted
+k.t to d". A typical one is "if r has delivered k.t, then r has transmitted it to every other destination". Each
+`Family` (atoms.py) is a template: a context, and atoms of which clauses.py builds short clauses. The number after an
+atom's wording is its cost: cheaper clauses are tried first.
+
+`find_batch_conjuncts` adds guesses about lists of messages, for a model whose packets carry earlier messages along.
+
+Terms:
+
+- k, d and q are processes, and r is one that transmits. k.t is message number t of k, and q.u is another message.
+- A model has *second copies* if one message may reach a process in several packets.
+- A `Relation` is a set, queue or kind of control message of the model, as in "B of d has (k, _)". The _ is a wildcard
+  (`hidden`) in the entry's *key*.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
 """
 
 from __future__ import annotations
@@ -39,7 +52,7 @@ from .atoms import (
 
 KNOWS = Atom(within(t, KNOWN(d, k)), "{d} has sent or delivered {k}.{t}, or knows of it", 0.7)
 ON_LINK = Atom(LEFT(k, t, d, r), "{r} has transmitted {k}.{t} to {d}")
-SECURED = Atom(LEFT_EARLIER(k, t, d, r), "{r} transmitted {k}.{t} to {d} before its latest step", 1.2)
+ON_LINK_EARLIER = Atom(LEFT_EARLIER(k, t, d, r), "{r} transmitted {k}.{t} to {d} before its latest step", 1.2)
 PRECEDES = Atom(within(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}")
 
 
@@ -47,29 +60,42 @@ def generate_link_families(conditions: NetworkConditions, occurs: Callable[[Term
     """Yield the templates for a protocol with second copies. `occurs` tests a formula over k, t, d on the samples."""
     protocol, skipped = conditions.protocol, conditions.redundant_fields
     knows = KNOWS._replace(text="{d} has sent or delivered {k}.{t}") if conditions.load == "broadcast" else KNOWS
-    at_process = [knows, HAS_ARRIVED]
+    at_process = [knows, HAS_ARRIVED]  # the ways in which process d may have the message k.t
     for relation in find_relations(protocol, skipped):
         family = key_equality_family(protocol, relation)
         yield family._replace(atoms=[atom for atom in family.atoms if not _reads_control(atom)])
         for key, wildcards in _message_keys(relation):
             if occurs((atom := relation.contains(key, wildcards)).term):
                 at_process.append(atom)
-                yield from [_unique_entry_family(relation, key, wildcards)] if wildcards else ()
+                if wildcards:
+                    yield _unique_entry_family(relation, key, wildcards)
     counters = [atom for atom in comparison_atoms(protocol, skipped) if t in atom.term.free]
     counters = [atom for atom in counters if atom.cost < RARE_COST and not _reads_control(atom)]
     yield Family((k, d, t), ALWAYS, deduplicate(SENT, WAS_SENT, HAS_LEFT, equality_atom(k, d), *at_process, *counters))
-    at_transmitter = [equality_atom(k, r), *(atom.rename({d: r}) for atom in at_process)]
-    yield Family((k, t, d, r), ON_LINK._replace(cost=0.5), [SENT, equality_atom(d, r), *at_transmitter], 4)
-    yield Family((k, t, d, r), SECURED._replace(cost=0.5), [ON_LINK], 1)
-    other_process = Atom(and_(SENT.term, not_(eq(d, r))), SENT.text + " and {r} is not {d}", 0.8)
-    on_link = [ON_LINK, SECURED, *(_carried_atoms() if protocol.traffic.batches else ())]
-    yield Family((k, t, d, r), other_process, [*on_link, HAS_LEFT, *at_process, *at_transmitter], 4)
+    yield from _transmission_families(at_process, protocol.traffic.batches)
     if conditions.is_fifo:
-        later = ON_LINK.rename({k: q, t: u})
-        is_cause = PRECEDES.text + " and goes to {d}"
-        context = Atom(and_(later.term, PRECEDES.term, SENT.term), f"{later.text} and {is_cause}")
-        is_ahead = Atom(AHEAD(k, t, q, u, d, r), "{r} has transmitted {k}.{t} to {d} before {q}.{u}")
-        yield Family((q, u, d, r, k, t), context, [is_ahead, *at_process, equality_atom(q, d), equality_atom(d, r)])
+        yield _link_order_family(at_process)
+
+
+def _transmission_families(at_process: list[Atom], has_batches: bool) -> Iterator[Family]:
+    """Yield the templates for when r has passed k.t on to d. `at_process` has the atoms about what d has of k.t."""
+    at_transmitter = [equality_atom(k, r), *(atom.rename({d: r}) for atom in at_process)]
+    # What a transmission implies, as in "if r has transmitted k.t, then r has delivered it".
+    yield Family((k, t, d, r), ON_LINK._replace(cost=0.5), [SENT, equality_atom(d, r), *at_transmitter], 4)
+    yield Family((k, t, d, r), ON_LINK_EARLIER._replace(cost=0.5), [ON_LINK], 1)
+    # What implies a transmission, as in "if r has delivered k.t, then r has transmitted it to d".
+    other_process = Atom(and_(SENT.term, not_(eq(d, r))), SENT.text + " and {r} is not {d}", 0.8)
+    on_link = [ON_LINK, ON_LINK_EARLIER, *(_carried_atoms() if has_batches else ())]
+    yield Family((k, t, d, r), other_process, [*on_link, HAS_LEFT, *at_process, *at_transmitter], 4)
+
+
+def _link_order_family(at_process: list[Atom]) -> Family:
+    """Return the template "if r has transmitted q.u to d, then its predecessor k.t went ahead, or d has it"."""
+    later = ON_LINK.rename({k: q, t: u})
+    is_cause = PRECEDES.text + " and goes to {d}"
+    context = Atom(and_(later.term, PRECEDES.term, SENT.term), f"{later.text} and {is_cause}")
+    is_ahead = Atom(AHEAD(k, t, q, u, d, r), "{r} has transmitted {k}.{t} to {d} before {q}.{u}")
+    return Family((q, u, d, r, k, t), context, [is_ahead, *at_process, equality_atom(q, d), equality_atom(d, r)])
 
 
 def _reads_control(atom: Atom) -> bool:
@@ -80,11 +106,12 @@ def _reads_control(atom: Atom) -> bool:
 def _message_keys(relation: Relation) -> Iterator[tuple[list[Term], list[Term]]]:
     """Yield the keys, with their wildcards, by which a part of the state of d may name the message k.t."""
     _, *sorts = relation.symbol.takes
-    for at in range(len(sorts)) if relation.location_arity == 1 else ():
-        if sorts[at : at + 2] == [smt.PROCESS, smt.INT]:
-            key = [smt.variable(f"any{i}", sort) for i, sort in enumerate(sorts)]
-            key[at : at + 2] = k, t
-            yield [d, *key], [x for x in key if x not in (k, t)]
+    if relation.location_arity == 1:
+        for at in range(len(sorts)):
+            if sorts[at : at + 2] == [smt.PROCESS, smt.INT]:
+                key = [smt.variable(f"any{i}", sort) for i, sort in enumerate(sorts)]
+                key[at : at + 2] = k, t
+                yield [d, *key], [x for x in key if x not in (k, t)]
 
 
 def _unique_entry_family(relation: Relation, key: list[Term], wildcards: list[Term]) -> Family:
@@ -98,7 +125,7 @@ def _unique_entry_family(relation: Relation, key: list[Term], wildcards: list[Te
 
 def _carried_atoms() -> Iterator[Atom]:
     """Yield the atoms "r has transmitted to d a packet that can bring k.t along", as its own message or in a batch."""
-    for atom in (ON_LINK, SECURED):
+    for atom in (ON_LINK, ON_LINK_EARLIER):
         later = exists([q, u], and_(atom.rename({k: q, t: u}).term, PRECEDES.term))
         yield Atom(or_(atom.term, later), atom.text.replace("{k}.{t}", "{k}.{t} or a later message"), atom.cost + 0.3)
 
@@ -118,7 +145,8 @@ def _batch_conjuncts(slot: Slot, at: int, ahead: Symbol | None) -> Iterator[Conj
     """Yield the candidates about one collection, whose keys have a sender at position `at`, and then a number."""
     has, name = slot.symbol, slot.collection
     if ahead:
-        first, second = ahead.axes[: len(has.takes)], ahead.axes[len(has.takes) :]
+        first = ahead.axes[: len(has.takes)]
+        second = ahead.axes[len(has.takes) :]
         sender, number = first[at : at + 2]
         related = and_(has(*first), has(*second), within(number, CLOCK(*second[at : at + 2], sender)))
         formula = forall(ahead.axes, implies(related, ahead(*ahead.axes)))

@@ -1,4 +1,20 @@
-"""Splits a Python step that contains a loop into the steps of the formulas."""
+"""Splits a Python step that contains a loop into the smaller steps of the formulas.
+
+If `receive` delivers three buffered messages in a `while` loop, Python takes one step, but the formulas take one for
+the receipt and one for each iteration. The invariant must hold between those too, so the samples need these
+intermediate states. `IteratingObserver` finds them: it searches for a sequence of moves whose packets, deliveries and
+final state add up to the Python step. If there is none, the translation is wrong.
+
+Throughout, p is the process that is called, `arg` the packet offered to it or the message that it sends, and `target`
+the step that Python returned.
+
+Terms:
+
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- A move with a `next_loop` is followed by an iteration of that loop.
+- A *copy* is a message on its way to one destination.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +54,8 @@ class IteratingObserver(Observer):
         sample = self.interpret_call(p, arg, target)
         for move in handler.moves:
             for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), sample, samples):
-                (state, step_packets, step_deliveries), remaining_packets = part, Counter(dict(packets))
+                state, step_packets, step_deliveries = part
+                remaining_packets = Counter(dict(packets))
                 remaining_packets.subtract(dict(step_packets))
                 rest = StepEffect(final, frozenset((+remaining_packets).items()), messages[len(step_deliveries) :])
                 has_other_packets = any(count < 0 for count in remaining_packets.values())
@@ -66,18 +83,22 @@ class IteratingObserver(Observer):
             return super().take(event)
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
         # The step is taken in two forks: whole in `atomic`, to learn its result, and in parts in `stepwise`.
-        self.intermediate_states, p, atomic, stepwise = (), event.process, self.fork(), self.fork()
+        self.intermediate_states = ()
+        p = event.process
+        atomic = self.fork()
+        stepwise = self.fork()
         handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
         if not any(move.next_loop for move in handler.moves):
             return super().take(event)
-        packets, arg = [to_immutable(one.packet) for one in taken.transmitted], taken.taken or taken.message
+        packets = [to_immutable(transit.packet) for transit in taken.transmitted]
+        arg = taken.taken or taken.message
         target = to_step_effect(to_immutable(atomic.run.states[p], self.protocol.state), packets, taken.delivered)
         parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
         steps = [
             Step(state, tuple(sorted(Counter(dict(counts)).elements(), key=packets.index)), delivered)
             for state, counts, delivered in parts
         ]
-        reproduced = [one for step in steps for one in step.packets]
+        reproduced = [packet for step in steps for packet in step.packets]
         if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
             raise diagnose_mismatch(self, handler, p, arg, {target})
         # Replay each part as a step of a stub model: the first as the event itself, the others as internal steps.
@@ -91,7 +112,7 @@ class IteratingObserver(Observer):
 
 
 def _copies_by_receiver(packets: list[Any]) -> list[Packet]:
-    return sorted((one for one in packets if isinstance(one, Packet)), key=lambda one: one.to)
+    return sorted((packet for packet in packets if isinstance(packet, Packet)), key=lambda one: one.to)
 
 
 class _StubCalls:

@@ -1,4 +1,18 @@
-"""Finds the places of a global state that refer to a message."""
+"""Finds the places of a global state that refer to a message, with the other values that are stored there.
+
+On its way, a message k.t is first an entry in a queue of its sender, then a packet in transit, and then an entry in a
+buffer of its receiver. A signal may name it too. Each such place is a `Mention`, as in "U of k has (k.t, _)". The rest
+of the entry, such as a flag `needs`, is its *fields*. queue_templates.py guesses what these fields mean.
+
+Terms:
+
+- k.t is message number t of process k.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Relation` is a set, queue or kind of control message of the model, as in "B of d has (k, _)". The _ is a wildcard
+  (`hidden`) in the entry's *key*.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+"""
 
 from __future__ import annotations
 
@@ -90,7 +104,7 @@ def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
 def find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
     """Yield the copy of k.t, and each pattern of an entry or signal that names only sent messages in the samples."""
     slots = find_slots(conditions.protocol.control, CONTROL, CONTROL)
-    metadata = [x for x in slots if x.symbol not in conditions.redundant_fields]
+    metadata = [slot for slot in slots if slot.symbol not in conditions.redundant_fields]
     shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}
     yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), metadata)
     for relation in find_relations(conditions.protocol, conditions.redundant_fields):
@@ -99,5 +113,6 @@ def find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool])
                 continue
             atom = relation.contains(key, hidden)._replace(cost=1)
             if occurs(and_(not_(eq(k, d)), atom.term)) and not occurs(and_(atom.term, not_(WAS_SENT.term))):
-                fields, names = _entry_fields(conditions, relation.symbol), _key_names(shapes.get(relation.symbol.name))
+                fields = _entry_fields(conditions, relation.symbol)
+                names = _key_names(shapes.get(relation.symbol.name))
                 yield Mention(atom, relation.symbol, key, hidden, fields, relation.ahead, names)

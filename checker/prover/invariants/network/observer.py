@@ -1,4 +1,22 @@
-"""Follows a run of the Python model, and turns its global states into tables."""
+"""Follows a run of the Python model, and turns its global states into tables on which formulas can be evaluated.
+
+The network theory (trusted/theories/network/axioms.py) describes a global state by functions such as TRANSMITTED(k, t,
+d) and ARRIVED(k, t, d). An `Observer` keeps their concrete values: when process 2 receives the first message of process
+1, it sets `history[ARRIVED][1, 1, 2] = True`.
+
+It also notices if a step breaks an assumption of that theory, such as "a copy is transmitted only once". Z3 would
+merely fail to prove that; the observer raises Unsupported with advice on how to rewrite the model.
+
+Terms:
+
+- k.t is message number t of process k.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- A model has *second copies* if one message may reach a process in several packets.
+- A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +80,9 @@ class Observer:
         self.is_rendezvous = bounds.channel == "rendezvous"
         """A rendezvous is taken in parts: first the send, then all receipts."""
         bounds = replace(bounds, channel="unordered") if self.is_rendezvous else bounds
-        self.run, self.protocol, self.history = run_type(ModelCalls(loaded, bounds), bounds), protocol, Tables()
+        self.run = run_type(ModelCalls(loaded, bounds), bounds)
+        self.protocol = protocol
+        self.history = Tables()
 
     def fork(self) -> Self:
         """Return a copy of this state that can be continued independently."""
@@ -83,29 +103,33 @@ class Observer:
         handler = self.find_handler(event, taken.taken)
         if handler.name == "send":
             assert taken.message
-            _, t, dests = taken.message
-            for d in self.run.processes:
-                additions[DEST][p, t, d] = d in dests
-                additions[CLOCK][p, t, d] = known_before.get((d,), 0)
-                count = self.history.get(COUNT_TO, {}).get((p, t - 1, d), 0)
-                additions[COUNT_TO][p, t, d] = count + 1 if d in dests else count
+            self._record_send(taken.message, known_before, additions)
         elif taken.message:
             additions[axioms.ARRIVED][taken.message.sender, taken.message.number, p] = True
         if not (self.protocol.traffic.batches and handler.name == "receive"):
             self._check_deliveries(p, taken, handler)
-        copies = [one.packet for one in taken.transmitted if isinstance(one.packet, Packet)]
+        copies = [transit.packet for transit in taken.transmitted if isinstance(transit.packet, Packet)]
         if self.protocol.traffic.second_copies:
             self._record_links(p, copies, additions)
-        for packet in () if self.protocol.traffic.second_copies else copies:
-            is_own = packet.message.sender == p
-            is_relayed = self.protocol.relays and (is_own or packet.message == taken.message)
-            require_assumption(
-                is_relayed or (is_own and packet.to in packet.message.dests), OWN_COPIES, handler.location
-            )
-            self._record_copy(p, packet, handler, additions)
+        else:
+            for packet in copies:
+                is_own = packet.message.sender == p
+                is_relayed = self.protocol.relays and (is_own or packet.message == taken.message)
+                is_allowed = is_relayed or (is_own and packet.to in packet.message.dests)
+                require_assumption(is_allowed, OWN_COPIES, handler.location)
+                self._record_copy(p, packet, handler, additions)
         # Forks share the tables, so these are replaced and not changed.
         self.history = self.history | {symbol: self.history.get(symbol, {}) | new for symbol, new in additions.items()}
         return taken
+
+    def _record_send(self, message: Message, known_before: dict[tuple[int, ...], int], additions: Tables) -> None:
+        """Note in `additions` the destinations of a new message, its vector clock, and its position on each channel."""
+        p, t, dests = message
+        for d in self.run.processes:
+            additions[DEST][p, t, d] = d in dests
+            additions[CLOCK][p, t, d] = known_before.get((d,), 0)
+            count = self.history.get(COUNT_TO, {}).get((p, t - 1, d), 0)
+            additions[COUNT_TO][p, t, d] = count + 1 if d in dests else count
 
     def _check_deliveries(self, p: int, taken: StepTaken, handler: Handler) -> None:
         """Require that a step delivers at most one message: the one it handles, or else one that arrived earlier."""
@@ -118,10 +142,12 @@ class Observer:
     def _record_copy(self, p: int, packet: Packet, handler: Handler, additions: Tables) -> None:
         """Note in `additions` that p transmits this copy, after which others, and with what control information."""
         key = packet.message.sender, packet.message.number, packet.to
-        before, in_this_step = self.history.get(axioms.TRANSMITTED, {}), additions[axioms.TRANSMITTED]
+        before = self.history.get(axioms.TRANSMITTED, {})
+        in_this_step = additions[axioms.TRANSMITTED]
         require_assumption(key not in before and key not in in_this_step, TRANSMITTED_ONCE, handler.location)
         earlier = [*before, *in_this_step]
-        additions[axioms.TRANSMITTED][key], additions[axioms.TRANSMITTER][key] = True, p
+        additions[axioms.TRANSMITTED][key] = True
+        additions[axioms.TRANSMITTER][key] = p
         if self.run.bounds.channel.startswith("fifo"):
             additions[axioms.OLDER] |= {(k, t, *key): True for k, t, d in earlier if d == packet.to}
         arguments = tuple(zip(key, axioms.COPY_SORTS, strict=True))
@@ -174,7 +200,9 @@ class Observer:
 
         Quantifiers also range over the numbers in `results`.
         """
-        run, sent, offered = self.run, arg if isinstance(arg, Message) else None, None
+        run = self.run
+        sent = arg if isinstance(arg, Message) else None
+        offered = None
         signal_tables: Tables = {}
         if isinstance(arg, Transit) and isinstance(arg.packet, Packet) and arg.sent:
             offered = arg.packet, arg.sent.past

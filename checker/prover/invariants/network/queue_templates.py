@@ -1,7 +1,19 @@
-"""The templates for a model whose queue entries store flags or numbers besides a message; atoms.py has the terms.
+"""Lists the shapes of the clauses that are guessed for a model whose queue entries store flags or numbers.
 
-They relate these fields to earlier messages, as in "if an entry of U has needs = False, then all earlier messages of
-its sender are delivered".
+In such a model, a sender queues a message with a note of what it must wait for. The invariant has to explain that note,
+as in "if an entry of U has needs = False, then all earlier messages of its sender are delivered". A `Mention`
+(mentions.py) is a place that refers to the message k.t, such as that entry.
+
+`generate_queue_families` is the entry point. The `_atoms` functions build single statements about a mention, and the
+`_family` functions group them into templates (`Family` in atoms.py), of which clauses.py builds short clauses. The
+number after an atom's wording is its cost: cheaper clauses are tried first.
+
+Terms:
+
+- k, d, q and e are processes. k.t is message number t of k, and q.u is another message.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
 """
 
 from __future__ import annotations
@@ -60,39 +72,47 @@ def _is_previous(number: Term) -> Term:
     return _is_message_or_zero(number, k, d, smt.plus(t, -1))
 
 
-def _invalid_number_atoms(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
+def _invalid_number_atoms(conditions: NetworkConditions, mention: Mention) -> Iterator[Atom]:
     """Yield atoms that are often never true: two numbers for one process, or a number not yet issued."""
     x, y = smt.fresh(INT), smt.fresh(INT)
     # A field that is a set of pairs (process, number), such as the previous message to each destination.
-    for has_pair, name in one.fields_of_sort(BOOL, d, x):
+    for has_pair, name in mention.fields_of_sort(BOOL, d, x):
         has_two = and_(has_pair, smt.substitute(has_pair, {x: y}), lt(x, y))
-        yield one.satisfying(has_two, f"with two pairs ({{d}}, _) in {name}", [x, y])
+        yield mention.satisfying(has_two, f"with two pairs ({{d}}, _) in {name}", [x, y])
         has_none = and_(DEST(k, t, d), not_(exists([x], has_pair)))
-        yield one.satisfying(has_none, f"with no pair for a destination {{d}} in {name}")
+        yield mention.satisfying(has_none, f"with no pair for a destination {{d}} in {name}")
         has_wrong = and_(has_pair, not_(_is_previous(x)))
-        yield one.satisfying(has_wrong, f"with a number for {{d}} in {name} that {NOT_PREVIOUS}", [x])
-    for number, name in one.fields_of_sort(INT):
-        yield one.satisfying(not_(_is_previous(number)), f"where {name} {NOT_PREVIOUS}")
-        for counter, text in _counters(conditions, one.owner):
-            yield one.satisfying(lt(counter, number), f"with {name} above {text}")
-    yield from (one.satisfying(lt(number, smt.ZERO), f"with {name} below 0") for number, name in _wildcard_numbers(one))
-    for (number, name), (counter, text) in product(_wildcard_numbers(one), _counters(conditions, one.owner)):
-        yield one.satisfying(le(counter, number), f"with {name} at least {text}")
+        yield mention.satisfying(has_wrong, f"with a number for {{d}} in {name} that {NOT_PREVIOUS}", [x])
+    for number, name in mention.fields_of_sort(INT):
+        yield mention.satisfying(not_(_is_previous(number)), f"where {name} {NOT_PREVIOUS}")
+        for counter, text in _counters(conditions, mention.owner):
+            yield mention.satisfying(lt(counter, number), f"with {name} above {text}")
+    yield from (
+        mention.satisfying(lt(number, smt.ZERO), f"with {name} below 0") for number, name in _wildcard_numbers(mention)
+    )
+    for (number, name), (counter, text) in product(_wildcard_numbers(mention), _counters(conditions, mention.owner)):
+        yield mention.satisfying(le(counter, number), f"with {name} at least {text}")
 
 
-def _wildcard_numbers(one: Mention) -> list[tuple[Term, str]]:
+def _wildcard_numbers(mention: Mention) -> list[tuple[Term, str]]:
     """Return the integer wildcards in a mention's key, such as a sequence number, with their names."""
-    return [(x, name) for x, name in zip(one.key[1:], one.names, strict=False) if x in one.hidden and x.sort == INT]
+    return [
+        (x, name)
+        for x, name in zip(mention.key[1:], mention.names, strict=False)
+        if x in mention.hidden and x.sort == INT
+    ]
 
 
-def _number_below_t_atoms(one: Mention, p: Term) -> Iterator[Atom]:
+def _number_below_t_atoms(mention: Mention, p: Term) -> Iterator[Atom]:
     """Yield the atoms "a number of the mention, or its number for process p, is below t"."""
     x, P = smt.fresh(INT), format_term(p)
-    yield from (one.satisfying(lt(number, t), f"with {name} below {{t}}") for number, name in one.fields_of_sort(INT))
-    for number, name in one.fields_of_sort(INT, p):
-        yield one.satisfying(lt(number, t), f"with {name}[{P}] below {{t}}")
-    for has_pair, name in one.fields_of_sort(BOOL, p, x):
-        yield one.satisfying(and_(has_pair, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
+    yield from (
+        mention.satisfying(lt(number, t), f"with {name} below {{t}}") for number, name in mention.fields_of_sort(INT)
+    )
+    for number, name in mention.fields_of_sort(INT, p):
+        yield mention.satisfying(lt(number, t), f"with {name}[{P}] below {{t}}")
+    for has_pair, name in mention.fields_of_sort(BOOL, p, x):
+        yield mention.satisfying(and_(has_pair, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
 
 
 def _successor_entry(mention: Mention) -> tuple[Mention, Term]:
@@ -119,12 +139,12 @@ def _no_older_successor_atoms(mention: Mention, received: Sequence[Mention]) -> 
 
 def _queue_order_families(mentions: Sequence[Mention]) -> Iterator[Family]:
     """Yield the templates "a queue is sorted by message number" and "all its messages precede another's"."""
-    for one, other in product([x for x in mentions if x.ahead and not x.hidden], repeat=2):
-        other = other.rename(LATER_MESSAGE if one.owner is k else {t: u})
-        both = Atom(and_(one.atom.term, other.atom.term), f"{one.atom.text} and {other.atom.text}", 0.5)
+    for mention, other in product([x for x in mentions if x.ahead and not x.hidden], repeat=2):
+        other = other.rename(LATER_MESSAGE if mention.owner is k else {t: u})
+        both = Atom(and_(mention.atom.term, other.atom.term), f"{mention.atom.text} and {other.atom.text}", 0.5)
         atom = Atom(lt(t, u), "{t} is below {u}", 0.5)
-        if one.ahead and one.ahead == other.ahead:
-            ahead = one.ahead(*one.key, *other.key[1:])
+        if mention.ahead and mention.ahead == other.ahead:
+            ahead = mention.ahead(*mention.key, *other.key[1:])
             atom = Atom(eq(ahead, atom.term), f"the former is ahead exactly if {atom.text}", 0.5)
         yield Family(list(both.term.free), both, [atom], 1)
 
@@ -163,17 +183,20 @@ def _for_earlier_message(atom: Atom) -> Atom:
 
 def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
     """Yield the templates for a protocol that `has_entry_fields`. `occurs` tests a formula on the samples."""
-    protocol, mentions = conditions.protocol, list(find_mentions(conditions, occurs))
+    protocol = conditions.protocol
+    mentions = list(find_mentions(conditions, occurs))
     for relation in find_relations(protocol, conditions.redundant_fields):
         yield key_equality_family(protocol, relation)
     # A stage says how far k.t has come, as in "it is in this queue, with this flag set".
-    stages = [atom for one in mentions for atom in _flag_atoms(one) if occurs(atom.term)]
+    stages = [atom for mention in mentions for atom in _flag_atoms(mention) if occurs(atom.term)]
     yield from _single_message_families(conditions, mentions, stages)
-    queues = [one for one in mentions if one.owner is k and one.ahead]
+    queues = [mention for mention in mentions if mention.owner is k and mention.ahead]
     for queue in queues:
         yield from _waiting_families(conditions, queue, queues)
     yield _same_sender_family(conditions, mentions, stages)
-    received = [one for one in mentions if one.owner is d and one.symbol.name.startswith(f"all {STATE}")]
+    received = [
+        mention for mention in mentions if mention.owner is d and mention.symbol.name.startswith(f"all {STATE}")
+    ]
     yield _knowledge_family(conditions, received)
     yield from _blocker_families(queues, received)
 
@@ -185,14 +208,16 @@ def _single_message_families(
     vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
     reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
     too_high = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
-    anomalies = [x for one in mentions for x in _invalid_number_atoms(conditions, one)]
+    anomalies = [x for mention in mentions for x in _invalid_number_atoms(conditions, mention)]
     yield Family((k, d, t), ALWAYS, [*too_high, *anomalies], 1)
     yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], 2)
     yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
     yield from _queue_order_families(mentions)
-    for one in mentions:
-        for x, name in _wildcard_numbers(one):
-            yield Family((k, t, d), one.satisfying(le(smt.ONE, x), f"with {name} at least 1")._replace(cost=2), stages)
+    for mention in mentions:
+        for x, name in _wildcard_numbers(mention):
+            yield Family(
+                (k, t, d), mention.satisfying(le(smt.ONE, x), f"with {name} at least 1")._replace(cost=2), stages
+            )
     yield Family((k, d), Atom(smt.TRUE, "{k} and {d} are any processes", 0), list(_counter_atoms(conditions)), 1)
     yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], 4)
 
@@ -210,8 +235,8 @@ def _counter_atoms(conditions: NetworkConditions) -> Iterator[Atom]:
 def _same_sender_family(conditions: NetworkConditions, mentions: Sequence[Mention], stages: Sequence[Atom]) -> Family:
     """Return the template for the order within one sender: what holds of k.t once its later k.u has come so far."""
     later = [atom.rename(LATER_MESSAGE) for atom in stages]
-    later += [x for one in mentions for x in _number_below_t_atoms(one.rename(LATER_MESSAGE), d)]
-    earlier = [DELIVERED, *(one.atom for one in mentions if one.ahead)]
+    later += [x for mention in mentions for x in _number_below_t_atoms(mention.rename(LATER_MESSAGE), d)]
+    earlier = [DELIVERED, *(mention.atom for mention in mentions if mention.ahead)]
     if conditions.is_fifo:
         earlier.append(Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7))
     before = Atom(and_(SENT.term, SENT.rename(LATER_MESSAGE).term, lt(t, u)), SENT.text + " before {k}.{u} to {e}")
@@ -229,7 +254,9 @@ def _knowledge_family(conditions: NetworkConditions, received: Sequence[Mention]
     ways_q_knows = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", 0.5)]
     ways_q_knows += [Atom(le(t, x), name + " is at least {t}") for x, name in _counters(conditions, q, k)]
     successors = map(_successor_entry, received)
-    ways_q_knows += [one.satisfying(follows, "")._replace(text=one.atom.text) for one, follows in successors]
+    ways_q_knows += [
+        mention.satisfying(follows, "")._replace(text=mention.atom.text) for mention, follows in successors
+    ]
     return Family((k, t, d, q), PENDING, ways_q_knows, 2)
 
 
@@ -239,15 +266,15 @@ def _blocker_families(queues: Sequence[Mention], received: Sequence[Mention]) ->
     `queues` has the mentions in queues of a sender, and `received` those in the state of a receiver. A blocker is a
     fact about q.u that bears on whether it can overtake k.t, such as a number that its queue entry waits for.
     """
-    queued_at_q = [one.rename(OTHER_SENDER) for one in queues]
+    queued_at_q = [mention.rename(OTHER_SENDER) for mention in queues]
     blockers = [HAS_LEFT.rename(OTHER_SENDER)]
-    for one in queued_at_q:
-        blockers += [*_number_below_t_atoms(one, k), *_no_older_successor_atoms(one, received)]
+    for mention in queued_at_q:
+        blockers += [*_number_below_t_atoms(mention, k), *_no_older_successor_atoms(mention, received)]
     in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
-    for one, entry in product(queued_at_q, (x.rename({d: q}) for x in received)):
-        for (number, name), (place, its_name) in product(one.fields_of_sort(INT), _wildcard_numbers(entry)):
+    for mention, entry in product(queued_at_q, (x.rename({d: q}) for x in received)):
+        for (number, name), (place, its_name) in product(mention.fields_of_sort(INT), _wildcard_numbers(entry)):
             prior = entry.satisfying(lt(place, number), f"with {its_name} below that entry's {name}")
-            both = one.satisfying(prior.term, f"and {prior.text}")
+            both = mention.satisfying(prior.term, f"and {prior.text}")
             yield Family(list(both.term.free), both, [in_past], 1)
     follows = and_(PENDING.term, SENT.rename(OTHER_SENDER).term, in_past.term)
     context = Atom(follows, PENDING.text + " which knew of it when it sent {q}.{u} to {e}")

@@ -1,18 +1,18 @@
-"""Runs a model with buffers, relays or signals, to sample global states and to test its translation into formulas.
+"""Takes random runs of a model with buffers, relays or signals, before Z3 is asked anything.
 
-The formulas of each call are evaluated on concrete values and compared with the steps that the Python model returns. In
-a model with loops, each Python step must equal one move of the formulas followed by loop iterations. A `Handler` is a
-translated method, and a move is one step of it. A copy is a message to one destination, and a signal is a control
-message. An interpretation gives each function of the formulas a table of concrete values.
+`sample_protocol` collects the global states of these runs, on which guessed invariants are then tried. In the first
+runs it also tests the translation, by comparing each call with the formulas (comparison.py). An `Observer`
+(observer.py) executes a run and turns its states into tables. Seeds are fixed, so every attempt sees the same runs.
 
-The formulas are evaluated in step_evaluation.py. This file has three parts:
+`observe_traffic` runs even earlier, to find out whether a message may reach a process in several packets, or inside
+another message's packet. That decides how the model is translated.
 
-- `Observer` follows a run of the Python model, and turns its global states into tables.
-- `sample_protocol` takes the random runs, and `compare_calls` compares their calls with the formulas.
-- `IteratingObserver` splits a Python step that contains a loop into the steps of the formulas.
+Terms:
 
-Throughout, p is the process that is called, `arg` the packet offered to it or the message that it sends, and
-`target` what Python returned, which the formulas must reproduce.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- The *protocol* is the model translated into formulas.
+- A `Transit` is a packet in a channel. Its `sent` is its message with the causal past, or None for a control message.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class _OvertakingRun(Run):
         if not transit.sent:  # a signal
             return None
         channel = self.on_channel(transit.packet.sender, transit.packet.to)
-        older_copies = [one for one in channel if one.sent and one.number < transit.number]
+        older_copies = [other for other in channel if other.sent and other.number < transit.number]
         if self.bounds.channel == "fifo":  # there a copy that has to wait blocks no other
             return next(filter(self.offers, older_copies), None)
         return older_copies[0] if older_copies else None
@@ -92,7 +92,8 @@ def observe_traffic(loaded: LoadedModel, bounds: Bounds) -> Traffic:
     second_copies = False
     for seed, larger in enumerate(sized_bounds(bounds, ((3, 6), (4, 5), (3, 8)))):
         observer = Observer(loaded, SymbolicProtocol(), larger)
-        transmitted, arrived = set[tuple[Message, int]](), set[tuple[Message | None, int]]()
+        transmitted = set[tuple[Message, int]]()
+        arrived = set[tuple[Message | None, int]]()
         with suppress(ModelError):  # sampling meets it again, and reports it with its run
             for event in random_events(observer, seed):
                 if (taken := observer.run.take(event)).wrong:
@@ -100,7 +101,7 @@ def observe_traffic(loaded: LoadedModel, bounds: Bounds) -> Traffic:
                 arrived.add((taken.message, event.process))
                 if taken.taken and taken.message and not arrived.issuperset(taken.deliveries):
                     return Traffic(second_copies=True, batches=True)
-                for packet in (one.packet for one in taken.transmitted if isinstance(one.packet, Packet)):
+                for packet in (transit.packet for transit in taken.transmitted if isinstance(transit.packet, Packet)):
                     is_stored = packet.message.sender != packet.sender and packet.message != taken.message
                     second_copies |= is_stored or (packet.message, packet.to) in transmitted
                     transmitted.add((packet.message, packet.to))
@@ -129,8 +130,9 @@ def _take_random_run(
 ) -> Iterator[tuple[Observer, StepTaken, int]]:
     """Do the work of `checked_steps`, and append each event to `schedule`."""
     run, compares = observer.run, seed < len(COMPARED_RUNS)
-    for p in run.processes if compares else ():
-        compare_steps(observer, observer.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+    if compares:
+        for p in run.processes:
+            compare_steps(observer, observer.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
     for event in random_events(observer, seed):
         on_progress(f"comparing the formulas with Python: {samples.values:,} values")
         before = observer.fork()
@@ -159,7 +161,9 @@ def sample_protocol(
     samples, states = Samples(), defaultdict[int, list[Tables]](list)
     for seed, run_bounds in enumerate(sized_bounds(bounds, runs)):
         observer = observe(loaded, protocol, run_bounds)
-        run, processes, local = observer.run, run_bounds.processes, samples.interpretations
+        run = observer.run
+        processes = run_bounds.processes
+        local = samples.interpretations
         states[processes].append(observer.tabulate_state())
         local[STATE].append(build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1])))
         for _, taken, p in checked_steps(observer, seed, samples, on_progress):
@@ -170,15 +174,20 @@ def sample_protocol(
                 for packet, sent, _ in taken.transmitted:
                     if sent and isinstance(packet, Packet):
                         local[CONTROL].append(build_interpretation(protocol, processes, copy=(packet, sent.past)))
-    # The proof does not assume FIFO order for signals, so further runs remove the guesses that rely on it.
-    for seed, run_bounds in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
-        if protocol.signals and bounds.channel.startswith("fifo"):
+    if protocol.signals and bounds.channel.startswith("fifo"):
+        # The proof does not assume FIFO order for signals, so further runs remove the guesses that rely on it.
+        for seed, run_bounds in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
             on_progress("taking runs in which signals overtake")
             observer = observe(loaded, protocol, run_bounds, _OvertakingRun)
-            with suppress(ModelError, Unsupported):  # such a run is not real, so nothing in it is the model's fault
-                for event in random_events(observer, seed):
-                    if observer.take(event).wrong:
-                        break
-                    states[run_bounds.processes].append(observer.tabulate_state())
+            states[run_bounds.processes] += _sample_overtaking_run(observer, seed)
     samples.global_states = [batch_states(processes, some) for processes, some in states.items()]
     return samples
+
+
+def _sample_overtaking_run(observer: Observer, seed: int) -> Iterator[Tables]:
+    """Yield the global states of a random run. Such a run is not real, so an error in it merely ends it."""
+    with suppress(ModelError, Unsupported):
+        for event in random_events(observer, seed):
+            if observer.take(event).wrong:
+                break
+            yield observer.tabulate_state()

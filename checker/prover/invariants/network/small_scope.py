@@ -1,9 +1,12 @@
 """Checks formulas for a few processes and small integers (a *scope*), by grounding them to propositional logic.
 
-A result here proves nothing. But it comes quickly and with a counterexample, so it shows which conjuncts a proof needs.
-Each term becomes a circuit with one literal per possible value: for the integers 0 and 1, `x + 1` is {1: "x is 0", 2:
-"x is 1"}. The circuit goes to Z3 as SMT-LIB text, in which g7 is variable or gate number 7, and r7 is
-the constraint that a free variable or table entry has exactly one value.
+A result here proves nothing. But it comes quickly and with a counterexample, so it shows houdini.py which conjuncts a
+proof needs.
+
+A quantifier becomes a conjunction or disjunction over the scope. Each term becomes a circuit with one literal per
+possible value (`Cases`): for the integers 0 and 1, `x + 1` is {1: "x is 0", 2: "x is 1"}. The circuit goes to Z3 as
+SMT-LIB text, in which g7 is variable or gate number 7, and r7 is the constraint that a free variable or a table entry
+has exactly one value.
 """
 
 from __future__ import annotations
@@ -89,7 +92,8 @@ class SmallScope:
     def _selector(self, formula: Term) -> z3.BoolRef:
         """Return the assumption literal that switches the formula on, by which an unsat core names it."""
         if formula not in self._selectors:
-            literal, selector = self._encode(formula, {}).get(True, FALSE_LITERAL), self._new_variable()
+            literal = self._encode(formula, {}).get(True, FALSE_LITERAL)
+            selector = self._new_variable()
             self._lines.append(f"(assert (or {_format_literals((-selector, literal))}))")
             self._selectors[formula] = z3.Bool(f"g{selector}", self._solver.ctx)
         return self._selectors[formula]

@@ -1,7 +1,20 @@
 """Computes the steps that the formulas of a translated method allow in one concrete call.
 
-sampling.py compares these with the steps that the Python model returns. A `Handler` is a translated method, and a move
-is one step of it. An interpretation gives each function of the formulas a table of concrete values.
+comparison.py compares these with the steps that the Python model returns. A move such as "deliver some buffered message
+that is ready" has `bound` variables, here the key of that message. Each solution of its guard is one step, whose new
+state, packets and deliveries are found by evaluating the move's terms.
+
+If the method reads `queue[0]`, the handler's `choices` define variables for that first entry, which get their values
+first.
+
+Terms:
+
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A *cell* is an SMT function with its value after a step.
 """
 
 from __future__ import annotations
@@ -59,7 +72,7 @@ def allows_packet_order(
 
     A move disagrees if its formulas say, of two copies to one destination, that the later one leaves first.
     """
-    copies = (one for one in packets if isinstance(one, Packet))
+    copies = (packet for packet in packets if isinstance(packet, Packet))
     inversions = [  # as arguments of OLDER
         (later.message.sender, later.message.number, earlier.message.sender, earlier.message.number, earlier.to)
         for earlier, later in combinations(copies, 2)
@@ -96,14 +109,21 @@ def evaluate_steps(
     for move in handler.moves:
         for _ in bind_solutions(sample, move.bound, move.guard):
             packets = Counter(
-                Packet(p, sample.evaluate(x.to), message(x.origin, x.number), read(x.cells, protocol.control, CONTROL))
-                if x.kind is None
-                else Signal(p, sample.evaluate(x.to), read(x.cells, protocol.signals[x.kind], SIGNAL))
-                for x in move.transmissions
-                for _ in bind_solutions(sample, x.branch.bound, x.branch.test)
+                Packet(
+                    p,
+                    sample.evaluate(packet.to),
+                    message(packet.origin, packet.number),
+                    read(packet.cells, protocol.control, CONTROL),
+                )
+                if packet.kind is None
+                else Signal(p, sample.evaluate(packet.to), read(packet.cells, protocol.signals[packet.kind], SIGNAL))
+                for packet in move.transmissions
+                for _ in bind_solutions(sample, packet.branch.bound, packet.branch.test)
             )
             delivered = tuple(
-                message(*x.item.items) for x in move.deliveries for _ in bind_solutions(sample, x.bound, x.test)
+                message(*delivery.item.items)
+                for delivery in move.deliveries
+                for _ in bind_solutions(sample, delivery.bound, delivery.test)
             )
             found.add(StepEffect(read(move.cells, protocol.state, STATE), frozenset(packets.items()), delivered))
     return found

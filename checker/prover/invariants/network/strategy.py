@@ -1,4 +1,19 @@
-"""The proof strategies for a model with buffers, relays or signals."""
+"""The proof strategies for a model with buffers, relays or signals.
+
+`NetworkStrategy` joins the parts of this package. It samples global states (sampling.py), and searches (houdini.py)
+among two kinds of candidates: meanings of single variables, as for a vector clock, and clauses about the whole system,
+such as "a message in the buffer of d has arrived at d". `DeltaStrategy` adds the candidates of delta_templates.py.
+
+Terms:
+
+- A *signal* is a control message, such as an acknowledgement.
+- The *encoding* is the model translated into formulas; for a model with buffers, relays or control messages, a
+  *protocol*.
+- A model has *second copies* if one message may reach a process in several packets.
+- A model has *batches* if a packet carries earlier messages, which its receiver delivers first.
+- A *hint* is a candidate for the invariant that the user has written.
+- A *path* is the dotted name of a part of a stored value, such as `state.clock`.
+"""
 
 from __future__ import annotations
 
@@ -83,15 +98,19 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
     def suggest_rewrite(self) -> str | None:
         """Return advice if messages wait in a collection whose entries no guess can relate to them."""
         protocol = self.encoding
-        for path, shape in find_collections(protocol.state) if protocol.loops else ():
-            holds_messages = any(map(has_message, walk_shapes(shape))) and not protocol.traffic.second_copies
-            if holds_messages and find_buffer_axis(protocol, shape) is None:
-                return f"the keys of {path} do not name its messages, so no guess describes it; {BUFFER_LOOP}"
+        if protocol.loops:
+            for path, shape in find_collections(protocol.state):
+                holds_messages = any(map(has_message, walk_shapes(shape))) and not protocol.traffic.second_copies
+                if holds_messages and find_buffer_axis(protocol, shape) is None:
+                    return f"the keys of {path} do not name its messages, so no guess describes it; {BUFFER_LOOP}"
         return None
 
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Evaluate the global conjuncts in all reachable states, in breadth-first order."""
-        formulas = [*basic_invariants(self.encoding).values(), *(c.formula for c in conjuncts if not self.is_local(c))]
+        formulas = [
+            *basic_invariants(self.encoding).values(),
+            *(conjunct.formula for conjunct in conjuncts if not self.is_local(conjunct)),
+        ]
         bounds = replace(self.bounds, sends=sends, sends_per_process=None)
         for level in explore_batches(IteratingObserver(self.loaded, self.encoding, bounds), self.on_progress):
             yield from [all(map(level.holds, formulas))] * len(level.tables)
@@ -106,7 +125,8 @@ class DeltaStrategy(NetworkStrategy):
         self, problem: Problem, encoding: SymbolicProtocol, samples: Samples, on_progress: Callable[[str], None]
     ) -> None:
         super().__init__(problem, encoding, on_progress)
-        self._samples, self.notes, self.lemmas = samples, {"rebuilt": delta_templates.NOTE}, [delta_templates.LEMMA]
+        self._samples = samples
+        self.notes = {"rebuilt": delta_templates.NOTE}
 
     def sample_runs(self) -> Samples:
         """Return the samples that were taken to decide that this strategy applies."""

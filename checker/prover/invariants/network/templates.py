@@ -1,6 +1,17 @@
-"""The templates for most models with buffers, relays or signals; atoms.py has the terms.
+"""Lists the shapes of the clauses that are guessed for most models with buffers, relays or signals.
 
-They say where a copy can be, what the model's variables tell about that, and how two copies are related.
+Each `Family` (atoms.py) is a template: `Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED], 2)` stands for all clauses
+"if k.t was sent to d, then ..." with up to two of these atoms, negated or not. The families say where a copy can be,
+what the model's variables tell about that, and how two copies are related. clauses.py keeps the clauses that hold in
+the sampled runs. The number after an atom's wording is its cost: cheaper clauses are tried first.
+
+Terms:
+
+- k, d, q and e are processes. k.t is message number t of k, and q.u is another message.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Relation` is a set, queue or kind of control message of the model, as in "B of d has (k, _)". The _ is a wildcard
+  (`hidden`) in the entry's *key*.
 """
 
 from __future__ import annotations
@@ -33,107 +44,136 @@ from .atoms import (
     key_equality_family,
 )
 
+QueuePattern = tuple[Relation, list[Term], list[Term]]
+"""A queue of the model, the key of an entry that names k.t, and the wildcards in that key."""
+K_IS_NOT_D = not_(eq(k, d))
+
 
 def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
     """Yield the templates for a protocol. `occurs` tests whether a formula over k, t and d holds in any sample."""
     protocol, skipped = conditions.protocol, conditions.redundant_fields
-    copy_atoms, queue_patterns, differ = [DELIVERED, *comparison_atoms(protocol, skipped)], [], not_(eq(k, d))
+    copy_atoms = [DELIVERED, *comparison_atoms(protocol, skipped)]  # statements about the copy of k.t to d
+    queue_patterns: list[QueuePattern] = []
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
     # An atom that no sample tells from a simpler one adds nothing: without buffers, "has arrived" is "is delivered".
-    copy_atoms += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
+    for atom, simpler in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)):
+        if occurs(not_(eq(atom.term, simpler.term))):
+            copy_atoms.append(atom)
     if protocol.relays:
-        # Process 1 is the only one that the atoms name. It stands for a fixed relay, such as a sequencer.
-        about_process_1 = [equality_atom(p, smt.FIRST_PROCESS) for p in (k, d)]
-        about_process_1 += [x.rename({d: smt.FIRST_PROCESS}) for x in (HAS_LEFT, HAS_ARRIVED)]
-        transmitted_by = [
-            Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)
-        ]
-        yield Family(
-            (k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *about_process_1, *transmitted_by]
-        )
+        about_process_1 = _fixed_relay_atoms()
+        yield _relay_family(about_process_1)
         copy_atoms += about_process_1
     elif HAS_LEFT in copy_atoms or HAS_ARRIVED in copy_atoms:
-        n, p = smt.fresh(INT), smt.fresh(PROCESS)
-        for to, words in ((d, " to {d}"), (p, "")):
-            in_transit = exists([n, p], and_(TRANSMITTED(k, n, to), not_(ARRIVED(k, n, to))))
-            copy_atoms.append(Atom(in_transit, "a copy is in transit from {k}" + words, 1.6))
+        copy_atoms += _in_transit_atoms()
     for relation in find_relations(protocol, skipped):
         yield key_equality_family(protocol, relation)
         for key, hidden in relation.key_patterns():
             atom = relation.contains(key, hidden)
-            if atom not in copy_atoms and occurs(and_(differ, atom.term)):
+            if atom not in copy_atoms and occurs(and_(K_IS_NOT_D, atom.term)):
                 copy_atoms.append(atom)
                 if relation.ahead and t in key:
                     copy_atoms.append(_head_atom(relation, key, hidden))
                     queue_patterns.append((relation, key, hidden))
     is_last = Atom(eq(t, KNOWN(k, k)), "{k}.{t} is the latest message of {k}", 1.4)
-    distinct_processes = ALWAYS._replace(term=differ)
-    # Clauses of up to three atoms draw on all atoms; those of four, and the pair families, only on the common ones.
+    distinct_processes = ALWAYS._replace(term=K_IS_NOT_D)
+    # Clauses of up to three atoms draw on all atoms; all later families only on the common ones.
     if any(atom.cost >= RARE_COST for atom in copy_atoms):
         yield Family((k, d, t), distinct_processes, [SENT, WAS_SENT, is_last, *copy_atoms])
     copy_atoms = [atom for atom in copy_atoms if atom.cost < RARE_COST]
     yield Family((k, d, t), distinct_processes, [SENT, WAS_SENT, is_last, *copy_atoms], 4)
-    yield from _pair_families(conditions, copy_atoms, queue_patterns)
+    process_atoms = [atom for atom in copy_atoms if t not in atom.term.free]  # those that name no message
+    yield _knowledge_family(copy_atoms, process_atoms)
+    yield from _related_copy_families(conditions, copy_atoms, queue_patterns)
+    yield from _stage_families(copy_atoms, process_atoms)
+    yield from _variable_families(process_atoms)
 
 
-def _pair_families(
-    conditions: NetworkConditions, copy_atoms: list[Atom], queue_patterns: list[tuple[Relation, list[Term], list[Term]]]
-) -> Iterator[Family]:
-    """Yield the templates that relate a copy to another copy or process.
+def _fixed_relay_atoms() -> list[Atom]:
+    """Return the atoms about process 1, the only one that atoms name. It stands for a relay such as a sequencer."""
+    is_process_1 = [equality_atom(process, smt.FIRST_PROCESS) for process in (k, d)]
+    return [*is_process_1, *(atom.rename({d: smt.FIRST_PROCESS}) for atom in (HAS_LEFT, HAS_ARRIVED))]
 
-    `copy_atoms` are about the copy of k.t to d. `queue_patterns` are the keys, with wildcards, of its queue entries.
-    """
-    protocol, k_is_not_d = conditions.protocol, not_(eq(k, d))
-    about_processes = [atom for atom in copy_atoms if t not in atom.term.free]
-    # A copy, and a process q that has its message in its causal past.
+
+def _relay_family(about_process_1: list[Atom]) -> Family:
+    """Return the template for who has transmitted a copy: its sender, or process 1."""
+    transmitted_by = [
+        Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)
+    ]
+    return Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *about_process_1, *transmitted_by])
+
+
+def _in_transit_atoms() -> Iterator[Atom]:
+    """Yield the atoms "some copy is in transit from k to d" and "... from k to anybody"."""
+    number, anybody = smt.fresh(INT), smt.fresh(PROCESS)
+    for to, words in ((d, " to {d}"), (anybody, "")):
+        in_transit = exists([number, anybody], and_(TRANSMITTED(k, number, to), not_(ARRIVED(k, number, to))))
+        yield Atom(in_transit, "a copy is in transit from {k}" + words, 1.6)
+
+
+def _knowledge_family(copy_atoms: list[Atom], process_atoms: list[Atom]) -> Family:
+    """Return the template about a copy, and a process q that has its message in its causal past."""
     is_known = and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k)))
-    knows = Atom(is_known, SENT.text + " and another process {q} knows of it")
+    context = Atom(is_known, SENT.text + " and another process {q} knows of it")
     told_directly = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
-    atoms = deduplicate(*copy_atoms, told_directly, equality_atom(q, d), *(a.rename({d: q}) for a in about_processes))
-    yield Family((k, t, d, q), knows, atoms)
-    # Two related copies: the second is of a later message of k, of the same message, or of a causally later message of
-    # another sender. Renaming with `to_second` turns an atom about the first copy into one about the second.
+    about_q = [atom.rename({d: q}) for atom in process_atoms]
+    return Family((k, t, d, q), context, deduplicate(*copy_atoms, told_directly, equality_atom(q, d), *about_q))
+
+
+def _related_copy_families(
+    conditions: NetworkConditions, copy_atoms: list[Atom], queue_patterns: list[QueuePattern]
+) -> Iterator[Family]:
+    """Yield the templates about two copies, of which the second goes to e.
+
+    The second is of a later message of k, of the same message, or of a causally later message of another sender.
+    Renaming with `to_second` turns an atom about the first copy into one about the second.
+    """
     in_past = and_(not_(eq(q, k)), le(t, CLOCK(q, u, k)))
-    for to_second, term, text in (
+    for to_second, relationship, text in (
         ({t: u, d: e}, lt(t, u), "before {k}.{u} to {e}"),
         ({d: e}, not_(eq(d, e)), "and to another process {e}"),
         ({k: q, t: u, d: e}, in_past, "in the past of {q}.{u} of another sender to {e}"),
     ):
-        context = Atom(
-            and_(SENT.term, SENT.rename(to_second).term, term), f"{SENT.text} {text}", 0.9 + len(to_second) / 10
-        )
-        relating = [equality_atom(d, e), *(_behind_atom(*order, to_second) for order in queue_patterns)]
-        tracks_order = conditions.is_fifo and not conditions.is_prompt
-        receivers = (d, smt.FIRST_PROCESS) if protocol.relays else (d,)  # only process 1 can be a fixed relay
-        for to in receivers if tracks_order else ():
-            later = to_second.get(k, k), to_second.get(t, t)
-            words = f"{{k}}.{{t}} left for {format_term(to)} before {'.'.join(map(format_term, later))} did"
-            relating.append(Atom(OLDER(k, t, *later, to), words))
+        both_sent = and_(SENT.term, SENT.rename(to_second).term, relationship)
+        context = Atom(both_sent, f"{SENT.text} {text}", 0.9 + len(to_second) / 10)
+        relating = [equality_atom(d, e), *(_behind_atom(*pattern, to_second) for pattern in queue_patterns)]
+        if conditions.is_fifo and not conditions.is_prompt:
+            relating += _left_before_atoms(to_second, conditions.protocol.relays)
         if k in to_second:  # the messages have different senders
             relating += [equality_atom(k, e), equality_atom(q, d)]
-        atoms = deduplicate(*copy_atoms, *(a.rename(to_second) for a in copy_atoms), *relating)
+        atoms = deduplicate(*copy_atoms, *(atom.rename(to_second) for atom in copy_atoms), *relating)
         yield Family((k, t, d, *to_second.values()), context, atoms)
-    # How far a copy has come (its stage), against the variables of any two processes.
-    with_two_processes = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
+
+
+def _left_before_atoms(to_second: dict[Term, Term], has_relays: bool) -> Iterator[Atom]:
+    """Yield the atoms "k.t left before the second message did", for d and for a fixed relay."""
+    second = to_second.get(k, k), to_second.get(t, t)
+    for to in (d, smt.FIRST_PROCESS) if has_relays else (d,):
+        words = f"{{k}}.{{t}} left for {format_term(to)} before {'.'.join(map(format_term, second))} did"
+        yield Atom(OLDER(k, t, *second, to), words)
+
+
+def _stage_families(copy_atoms: list[Atom], process_atoms: list[Atom]) -> Iterator[Family]:
+    """Yield the templates about the stage of a copy: whether it has left, has arrived, or is delivered."""
     stages = [atom for atom in copy_atoms if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
-    yield Family(
-        (k, t, d, q, e), with_two_processes, [*stages, *(atom.rename({k: q, d: e}) for atom in about_processes)], 2
-    )
-    # The stages of two copies from different senders, causally related or not.
-    second, *its_stages = (atom.rename({k: q, t: u, d: e}) for atom in (SENT, *stages))
-    two_senders = and_(SENT.term, not_(eq(k, q)), second.term)
-    unrelated = Atom(two_senders, SENT.text + " and {q}.{u} of another sender to {e}", 1.8)
-    yield Family((k, t, d, q, u, e), unrelated, [*stages, *its_stages], 2)
-    # No message, only variables: of k towards two other processes, and then of two pairs of processes.
-    three_processes = Atom(and_(k_is_not_d, not_(eq(k, e)), not_(eq(d, e))), "{k}, {d} and {e} differ", 0.9)
-    yield Family(
-        (k, d, e), three_processes, deduplicate(*about_processes, *(atom.rename({d: e}) for atom in about_processes))
-    )
-    two_channels = Atom(and_(k_is_not_d, not_(eq(q, e))), "{k} is not {d}, {q} is not {e}", 1.5)
-    others = (atom.rename({k: q, d: e}) for atom in about_processes)
-    yield Family(
-        (k, d, q, e), two_channels, deduplicate(*about_processes, *others, equality_atom(k, q), equality_atom(d, e))
-    )
+    # Against the variables of any two processes, as in "if q has the token, then k.t is delivered".
+    context = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)
+    yield Family((k, t, d, q, e), context, [*stages, *(atom.rename({k: q, d: e}) for atom in process_atoms)], 2)
+    # Against the stage of a copy from another sender, causally related or not.
+    second_is_sent, *its_stages = (atom.rename({k: q, t: u, d: e}) for atom in (SENT, *stages))
+    two_senders = and_(SENT.term, not_(eq(k, q)), second_is_sent.term)
+    context = Atom(two_senders, SENT.text + " and {q}.{u} of another sender to {e}", 1.8)
+    yield Family((k, t, d, q, u, e), context, [*stages, *its_stages], 2)
+
+
+def _variable_families(process_atoms: list[Atom]) -> Iterator[Family]:
+    """Yield the templates that name no message: about k and two other processes, and about two pairs of processes."""
+    three_processes = Atom(and_(K_IS_NOT_D, not_(eq(k, e)), not_(eq(d, e))), "{k}, {d} and {e} differ", 0.9)
+    about_e = [atom.rename({d: e}) for atom in process_atoms]
+    yield Family((k, d, e), three_processes, deduplicate(*process_atoms, *about_e))
+    two_channels = Atom(and_(K_IS_NOT_D, not_(eq(q, e))), "{k} is not {d}, {q} is not {e}", 1.5)
+    about_second_pair = [atom.rename({k: q, d: e}) for atom in process_atoms]
+    atoms = deduplicate(*process_atoms, *about_second_pair, equality_atom(k, q), equality_atom(d, e))
+    yield Family((k, d, q, e), two_channels, atoms)
 
 
 def _head_atom(relation: Relation, key: list[Term], hidden: list[Term]) -> Atom:

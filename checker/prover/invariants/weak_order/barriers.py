@@ -1,4 +1,15 @@
-"""Guesses which events of a model are barriers."""
+"""Guesses which events of a model with semantic order are barriers.
+
+A *barrier* is a send or an internal event after which messages wait for its whole causal past. A model decides that by
+some test in its code, such as `if depends_on > state.last_flush`. So the guesses are the Boolean subterms of its
+translated `send` and `internal`, and their negations. sampling.py keeps those that predict when packets wait.
+
+Terms:
+
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- DEPENDS_ON is the number of the earlier event on which the current step depends.
+- An `Action` is a method of the model as formulas: a guard, and the new value of each variable (`cells`).
+"""
 
 from __future__ import annotations
 
@@ -22,7 +33,8 @@ def find_predicates(action: Action | None, holder: str, variables: Container[Ter
         is_local = all(symbol.role == holder for symbol in term.symbols)
         return is_local and term.sort == smt.BOOL and term.op != "const" and all(x in variables for x in term.free)
 
-    todo, found = [cell.value for cell in action.cells] if action else [], dict[Term, None]()
+    todo = [cell.value for cell in action.cells] if action else []
+    found = dict[Term, None]()
     seen = set(todo)
     for term in todo:
         if fits(term):
@@ -36,6 +48,7 @@ def guess_barriers(algorithm: SymbolicAlgorithm) -> Iterator[Barriers]:
     """Yield the definitions of barriers to try, built from the tests in `send` and `internal`."""
     sends, internals = (find_predicates(step, STATE, (ME, DEPENDS_ON)) for step in (algorithm.send, algorithm.internal))
     internals = [smt.FALSE, smt.TRUE, *internals] if algorithm.internal else [smt.FALSE]
-    for send, internal in product([smt.TRUE, *sends], internals) if algorithm.semantic else ():
-        # A barrier's own message is awaited at once by nobody, by its sender, or by its receivers too.
-        yield from (Barriers(send, internal, *own) for own in ((False, False), (True, False), (True, True)))
+    if algorithm.semantic:
+        for send, internal in product([smt.TRUE, *sends], internals):
+            # A barrier's own message is awaited at once by nobody, by its sender, or by its receivers too.
+            yield from (Barriers(send, internal, *own) for own in ((False, False), (True, False), (True, True)))

@@ -1,4 +1,18 @@
-"""The events of runs, with their dependencies."""
+"""Records the events of runs with their dependencies, for a model with semantic order.
+
+Each `EventNode` is one event of one process: a send, a delivery or an internal event. It points to the previous event
+of its process, to the event on which it depends, and for a delivery to the send. Equal histories share their nodes.
+
+The nodes also determine the model's state, which `EventGraph` recomputes by replaying the calls. So a guessed test such
+as "this send is a barrier" can be evaluated at any past event, long after the run (`holds`). interpretations.py builds
+its tables from this graph.
+
+Terms:
+
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
+- A `Sent` is a message with the causal past of its send.
+"""
 
 from __future__ import annotations
 
@@ -24,10 +38,16 @@ class EventNode:
     """
 
     def __init__(
-        self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
+        self,
+        process: int,
+        before: EventNode | None = None,
+        sent: Sent | None = None,
+        depends_on: int = 0,
         send_node: EventNode | None = None,
-    ) -> None:  # fmt: skip
-        self.process, self.before, self.sent = process, before, sent
+    ) -> None:
+        self.process = process
+        self.before = before
+        self.sent = sent
         self.depends_on, self.send_node = depends_on, send_node
         self.timeline: tuple[EventNode, ...] = (*(before.timeline if before else ()), self)
         """The nodes of this process up to this one, indexed by event number."""
@@ -44,7 +64,9 @@ class EventGraph:
     """The interned event nodes of one model with a fixed number of processes, and the model's step at each."""
 
     def __init__(self, calls: ModelCalls, algorithm: SymbolicAlgorithm, processes: int) -> None:
-        self.calls, self.algorithm, self.processes = calls, algorithm, processes
+        self.calls = calls
+        self.algorithm = algorithm
+        self.processes = processes
         self.step, self.holds = cache(self._step), cache(self._holds)
         self._interpretation = cache(self._interpret_pre_state)
         self._nodes: dict[Any, EventNode] = {}
@@ -68,9 +90,13 @@ class EventGraph:
         return node
 
     def _intern(
-        self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
+        self,
+        process: int,
+        before: EventNode | None = None,
+        sent: Sent | None = None,
+        depends_on: int = 0,
         send_node: EventNode | None = None,
-    ) -> EventNode:  # fmt: skip
+    ) -> EventNode:
         if (key := (process, before, sent and sent.message, depends_on, send_node)) not in self._nodes:
             self._nodes[key] = EventNode(process, before, sent, depends_on, send_node)
         return self._nodes[key]
@@ -82,7 +108,9 @@ class EventGraph:
     def _step(self, node: EventNode) -> Any:
         state, p = self.state(node.timeline[-2]), node.process
         if node.send_node:
-            steps = self.calls.receive(state, next(x for x in self.step(node.send_node).packets if x.to == p))
+            steps = self.calls.receive(
+                state, next(packet for packet in self.step(node.send_node).packets if packet.to == p)
+            )
         else:
             steps = self.calls.send(state, node.sent.message) if node.sent else self.calls.internal(p, state)
         return next(step for step in steps if step.depends_on == node.depends_on)

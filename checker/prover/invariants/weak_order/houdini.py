@@ -1,8 +1,16 @@
-"""The invariant search that does not assume causal order: under semantic order, or for a weaker property.
+"""The search for an invariant that does not assume causal order: under semantic order, or for a weaker property.
 
-It first picks a proof plan, which says for which messages a copy waits, and then runs the usual Houdini search. Houdini
-drops candidate conjuncts until the rest is inductive. A copy is a message to one destination, a slot is one stored
-variable, and a barrier is an event after which messages wait for its whole causal past.
+A proof needs a `Plan`, which says for which messages a copy waits, and several plans may fit the sampled runs.
+`WeakSearch` picks the one under which the most variables have an exact meaning, such as "D[k] is the count of awaited
+messages of k". It then runs the usual search (base/houdini.py), which drops candidates until the rest is inductive.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
 """
 
 from __future__ import annotations
@@ -23,7 +31,7 @@ from ...trusted.symexec.translation.algorithm import SymbolicAlgorithm
 from ...trusted.symexec.translation.model_interface import CONTROL, DEPENDS_ON, ME, STATE
 from ...trusted.theories.slots import find_slots
 from ...trusted.theories.theory import Condition, Conjunct
-from ...trusted.theories.weak_order.conditions import FifoBy, Plan, WeakConditions
+from ...trusted.theories.weak_order.conditions import Plan, WeakConditions
 from ..base.candidates import CandidateGenerator
 from ..base.houdini import InvariantSearch
 from .event_graph import EventGraph
@@ -35,7 +43,6 @@ MAX_PLANS = 4
 """The number of plans that fit the samples and are compared by their candidates."""
 FURTHER_SEEDS, RETRIED_LIMIT = 3, RESOURCE_LIMITS[-2]
 """How many more seeds a condition gets after the usual attempts, and with which resource limit."""
-FIFO_LEMMA = "an older copy of a channel waits for no more than a younger one, so FIFO channels deliver in order"
 OUTSTANDING_NOTE = (
     'a message is "outstanding" at d until it is known to be delivered there, or a message to d waits for it'
 )
@@ -56,24 +63,35 @@ class WeakSearch(InvariantSearch):
     """A search that follows the `plan` under which the most stored values match a template exactly."""
 
     def __init__(
-        self, problem: Problem, algorithm: SymbolicAlgorithm, samples: WeakSamples, hints: Sequence[Conjunct],
-        on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
-    ) -> None:  # fmt: skip
+        self,
+        problem: Problem,
+        algorithm: SymbolicAlgorithm,
+        samples: WeakSamples,
+        hints: Sequence[Conjunct],
+        on_progress: Callable[[str], None],
+        effort: int = 1,
+        deadline: float | None = None,
+    ) -> None:
         self.algorithm, self.bounds = algorithm, problem.bounds
         slots = [*find_slots(algorithm.state, STATE, STATE), *find_slots(algorithm.control, CONTROL, CONTROL)]
 
         def prepare(plan: Plan) -> _PreparedPlan:
             """Interpret the samples under a plan, and create a candidate generator for each slot."""
-            interpretations, load = samples.interpret(plan.barriers), self.bounds.dests
+            interpretations = samples.interpret(plan.barriers)
+            load = self.bounds.dests
             templates = partial(WeakTemplates, plan=plan, semantic=algorithm.semantic)
-            found = [CandidateGenerator(x, interpretations[x.holder], load, on_progress, templates(x)) for x in slots]
+            found = [
+                CandidateGenerator(slot, interpretations[slot.holder], load, on_progress, templates(slot))
+                for slot in slots
+            ]
             return _PreparedPlan(plan, interpretations, found)
 
         prepared_plans = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
         self.plan, interpretations, generators = max(prepared_plans, key=lambda one: _count_exact_slots(one.generators))
         # Under semantic order, further candidates describe dependencies. Each list goes from strong to weak, and
         # `candidates` offers the first of each that has not been dropped.
-        nonzero_slots, barriers = [one.slot for one in generators if one.values.any()], self.plan.barriers
+        nonzero_slots = [generator.slot for generator in generators if generator.values.any()]
+        barriers = self.plan.barriers
         candidate_lists = dependency_candidates(algorithm, barriers, nonzero_slots) if algorithm.semantic else ()
         self._dependencies = [
             [c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in candidate_lists
@@ -84,7 +102,9 @@ class WeakSearch(InvariantSearch):
 
     def candidates(self) -> list[Conjunct]:
         """Return the strongest candidates that hold in the samples and have not been dropped."""
-        remaining = ([c for c in conjuncts if c not in self.dropped] for conjuncts in self._dependencies)
+        remaining = (
+            [conjunct for conjunct in conjuncts if conjunct not in self.dropped] for conjuncts in self._dependencies
+        )
         return [*super().candidates(), *(conjuncts[0] for conjuncts in remaining if conjuncts)]
 
     def _prove_from(
@@ -103,11 +123,6 @@ class WeakSearch(InvariantSearch):
         assert copy is not None
         packet, past = copy
         return [self._builder.interpret_copy(packet, sent) for sent in self._builder.graph.find_sends(packet, past)]
-
-    def lemmas(self) -> list[str]:
-        """Return the arguments of the plan that are not mechanised."""
-        relies_on_fifo = self.plan.in_order is FifoBy.CHANNEL and self.bounds.channel == "fifo" and self.plan.waits
-        return [FIFO_LEMMA] if relies_on_fifo else []
 
     def notes(self) -> dict[str, str]:
         """Return explanations of the special terms in the conjuncts."""
@@ -130,5 +145,5 @@ class WeakSearch(InvariantSearch):
 
 def _count_exact_slots(generators: Sequence[CandidateGenerator]) -> int:
     """Count the slots that have candidates, all of which are equations: the measure of how well a plan fits."""
-    conjuncts = (one.select_strongest(()) for one in generators)
+    conjuncts = (generator.select_strongest(()) for generator in generators)
     return sum(all(c.template and c.template.op == "=" for c in some) for some in conjuncts if some)

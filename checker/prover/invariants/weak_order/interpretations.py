@@ -1,4 +1,18 @@
-"""Computes the tables of the weak-order theory for a state or a copy."""
+"""Computes, for a sampled state or copy, the values of the functions of the weak-order theory.
+
+trusted/theories/weak_order/axioms.py describes what a process knows by a `View`: counters for its whole causal past,
+and for the awaited part of it. This module is the concrete counterpart, with tables of numbers in place of terms. A
+table `known` of {(1,): 2}, for example, says that the past has the first two messages of process 1. The tables after an
+event are computed from those before it, along the nodes of event_graph.py. Guessed invariants are evaluated on them.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+- A `Sent` is a message with the causal past of its send.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +79,9 @@ class InterpretationBuilder:
             return ViewTables(nothing, nothing)
         if node.sent is None:  # an internal event
             return self.tables_before(node)
-        send, (sender, number, dests), p = node.send_node or node, node.sent.message, node.process
+        send = node.send_node or node
+        sender, number, dests = node.sent.message
+        p = node.process
         (known, seen, covered), awaited = self.tables_before(send)
         waited = awaited.known | Counts({(sender,): number - 1})  # the awaited messages, and the sender's earlier ones
         past = CounterTables(
@@ -78,7 +94,8 @@ class InterpretationBuilder:
         if node.send_node is None:  # a send; a delivery goes on to merge these tables into the receiver's
             return sent
         mine = self._tables_after(node.before)
-        past, awaited = mine.past.merge(sent.past), mine.awaited.merge(sent.awaited)
+        past = mine.past.merge(sent.past)
+        awaited = mine.awaited.merge(sent.awaited)
         seen_here = Counts({(k, p): min(t, past.seen[k, p]) for (k,), t in awaited.known.items()})
         return ViewTables(past, awaited._replace(seen=awaited.seen | seen_here))
 
@@ -99,7 +116,7 @@ class InterpretationBuilder:
 
 def tabulate_seen(past: Past) -> dict[tuple[int, ...], int]:
     """Compute the table of `PastCounters.seen` for a whole past."""
-    own: dict[tuple[int, ...], int] = {(k, k): t for k, t in sorted(one.id for one in past.sent)}
+    own: dict[tuple[int, ...], int] = {(k, k): t for k, t in sorted(send.id for send in past.sent)}
     return {**own, **{(k, d): t for (k, t), d in sorted(past.delivered)}}
 
 
@@ -115,13 +132,14 @@ def _add_view(
     tables |= zip(weak.view_symbols(holder), view, strict=True)
     for symbol in (weak.DEPENDS, weak.HIGHEST, weak.HIGHEST_TO, weak.SEEN_BEFORE, weak.DELIVERED_BEFORE):
         tables[symbol] = {}
-    for one in past.sent:
-        tables[weak.SEEN_BEFORE] |= {(*one.id, *at): t for at, t in tabulate_seen(one.past).items()}
-        tables[weak.DELIVERED_BEFORE] |= {(*one.id, *m, d): True for m, d in one.past.delivered}
+    for send in past.sent:
+        tables[weak.SEEN_BEFORE] |= {(*send.id, *at): t for at, t in tabulate_seen(send.past).items()}
+        tables[weak.DELIVERED_BEFORE] |= {(*send.id, *m, d): True for m, d in send.past.delivered}
     for event in last.known:
         q, u = event.process, len(event.timeline) - 1
         for k, t, dests in sorted(event.dependencies):
-            tables[weak.DEPENDS][q, u, k, t], tables[weak.HIGHEST][q, u, k] = True, t
+            tables[weak.DEPENDS][q, u, k, t] = True
+            tables[weak.HIGHEST][q, u, k] = t
             tables[weak.HIGHEST_TO] |= {(q, u, k, d): t for d in dests}
     interpretation.add_numbers(range(max(len(x.timeline) for x in last.known)))
     return interpretation

@@ -1,12 +1,18 @@
 """Observes random runs to guess for which messages a model makes a copy wait, if that is less than causal order asks.
 
-The guess is a `Plan`, such as "a copy waits for the messages that its sender had delivered". `WeakWalk` records for
-each copy in transit whether the model would accept it, and `WeakSamples.find_plans` keeps the plans that predict this.
-A plan may name *barriers*: events whose whole past is *awaited*, so that later messages wait for it.
+The guess is a `Plan`, such as "a copy waits for the messages that its sender had delivered". `WeakWalk` takes a run,
+and records as an `Offer` for each copy in transit whether the model would accept it. `WeakSamples.find_plans` keeps the
+plans that predict all these answers.
 
-Guessed invariants are then tested on interpretations: tables with the values of the functions of axioms.py in one state
-or copy (a message to one destination). What is awaited depends on the plan, so the runs are kept as an `EventGraph`,
-from which an `InterpretationBuilder` computes the tables for each choice of barriers.
+The same runs later give the samples on which guessed invariants are tried. Their tables depend on the plan's barriers,
+so the runs are kept whole, and `WeakSamples.interpret` computes the tables for each plan.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
+- A `Sent` is a message with the causal past of its send.
 """
 
 from __future__ import annotations
@@ -85,7 +91,7 @@ class WeakSamples(Samples):
         predictions = []
         for walk in self.walks:
             builder = InterpretationBuilder(walk.graph, barriers)
-            for offer in (one for one in walk.offers if one.in_fifo_order):
+            for offer in (offer for offer in walk.offers if offer.in_fifo_order):
                 sent, count = offer.sent, dict[tuple[int, ...], int]()
                 if waits is WaitRule.AWAITED:
                     count = builder.tables_before(walk.graph.node_of_send(sent)).awaited.known
@@ -113,7 +119,8 @@ class WeakWalk(RandomWalk):
     def __init__(self, run: Run, algorithm: SymbolicAlgorithm, samples: WeakSamples, seed: int) -> None:
         super().__init__(run, algorithm, samples, seed)
         samples.walks.append(self)
-        self.graph, self.broke_fifo = EventGraph(run.calls, algorithm, self.process_count), False
+        self.graph = EventGraph(run.calls, algorithm, self.process_count)
+        self.broke_fifo = False
         self.unicast_bias *= 2
         self.receive_bias *= 2
         self.states: list[tuple[int, Any, Past]] = [self._state_and_past(1)]

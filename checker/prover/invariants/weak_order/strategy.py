@@ -1,4 +1,16 @@
-"""The proof strategy for a direct model that keeps a weaker order than causal order."""
+"""The proof strategy for a direct model that keeps a weaker order than causal order.
+
+It is used for a model with semantic order, and for properties of a model that need not keep causal order at all. The
+random runs (sampling.py) first suggest a *plan*, which says for which messages a packet waits. The search (houdini.py)
+then looks for an invariant under that plan.
+
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *hint* is a candidate for the invariant that the user has written.
+- An *interpretation* is a sampled state as tables of values, on which formulas can be evaluated.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +42,7 @@ class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
         """Create the search in the weak-order theory."""
         assert isinstance(samples, WeakSamples)
         self.weak_search = WeakSearch(self.problem, self.encoding, samples, hints, self.on_progress, effort, deadline)
-        self.notes, self.lemmas = self.weak_search.notes(), self.weak_search.lemmas()
+        self.notes = self.weak_search.notes()
         return self.weak_search
 
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:

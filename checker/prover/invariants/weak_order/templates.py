@@ -1,12 +1,22 @@
-"""Invariant templates for an algorithm that guarantees an order weaker than causal order.
+"""Lists the possible meanings (templates) of the variables of a model that keeps a weaker order than causal order.
 
-Each template proposes what a stored number or set entry (a slot) represents. A barrier is an event after which messages
-wait for its whole causal past; the messages in that past are "awaited". k.t is message t of process k. A copy is a
-message to one destination. Capitals such as K and D are the printed names of the variables k and d.
+An example is "D[k][d] is the count of awaited messages of k to d". Under semantic order, a variable may also be "the
+latest message of k that the copy depends on". Templates are only guesses: base/candidates.py keeps those that hold in
+the sampled runs, and Z3 proves the ones that are used.
 
-For example, "D[k][d] is the count of awaited messages of k to d". Under semantic order each event names an earlier
-one on which it depends, and a slot may also be "the latest message of k that the copy depends on". Templates are
-only guesses: base/candidates.py keeps those that hold in the sampled runs, and Z3 proves the ones that are used.
+The terms are built from the functions of trusted/theories/weak_order/axioms.py. In a pair such as (k, k_name), the
+first is a variable and the second its printed name.
+
+Terms:
+
+- k.t is message number t of process k.
+- A *copy* is a message on its way to one destination.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
+- Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
+  those that do.
 """
 
 from __future__ import annotations
@@ -47,7 +57,9 @@ class WeakTemplates:
     """
 
     def __init__(self, slot: Slot, plan: Plan, semantic: bool) -> None:
-        self.slot, self.plan, self.semantic = slot, plan, semantic
+        self.slot = slot
+        self.plan = plan
+        self.semantic = semantic
         self.view, self.owner = VIEWS[slot.holder], OWNERS[slot.holder]
         self.views = {"known": STATE_VIEW}
         if slot.holder == CONTROL:
@@ -65,7 +77,7 @@ class WeakTemplates:
     def _dependent_events(self) -> Iterator[tuple[Term, str]]:
         """Yield the owner's events that the slot may refer to, each with a phrase for its dependencies."""
         if self.semantic:
-            yield from ((u, f"event {U} sends or depends on") for u, U in self.slot.axes(INT).items())
+            yield from ((u, f"event {u_name} sends or depends on") for u, u_name in self.slot.axes(INT).items())
         if self.semantic and self.slot.holder == CONTROL:
             yield COPY_DEPENDS_ON, "the copy depends on"
             yield smt.plus(COPY_VIEW.events(SENDER), 1), "the copy carries or depends on"
@@ -77,10 +89,11 @@ class WeakTemplates:
 
     def _count_templates(self) -> Iterator[Template]:
         """Yield the counts of the messages, or of the events, of a process in the past."""
-        for (word, past), (k, K) in product(self.pasts.items(), self.slot.processes.items()):
-            yield Template(past.known(k), f"the count of {word} messages of {K}")
-        for (word, view), (k, K) in product(self.views.items(), self.slot.processes.items()) if self.semantic else ():
-            yield Template(view.events(k), f"the count of {word} events of {K}")
+        for (word, past), (k, k_name) in product(self.pasts.items(), self.slot.processes.items()):
+            yield Template(past.known(k), f"the count of {word} messages of {k_name}")
+        if self.semantic:
+            for (word, view), (k, k_name) in product(self.views.items(), self.slot.processes.items()):
+                yield Template(view.events(k), f"the count of {word} events of {k_name}")
         if self.semantic and self.slot.holder == STATE:
             yield Template(smt.plus(STATE_VIEW.events(ME), 1), "the number of the next event of this process")
 
@@ -88,24 +101,34 @@ class WeakTemplates:
         """Yield the terms that a stored integer may equal: counts of messages, and numbers of latest messages."""
         seen = self.view.past.seen
         yield Template(smt.ZERO, "0")
-        for k, K in self.slot.axes(PROCESS).items() if self.plan.in_order and self.slot.holder == STATE else ():
-            yield from _prefix_templates(seen(k, ME), k, ME, f"of {K} delivered here")
+        if self.plan.in_order and self.slot.holder == STATE:
+            for k, k_name in self.slot.axes(PROCESS).items():
+                yield from _prefix_templates(seen(k, ME), k, ME, f"of {k_name} delivered here")
         yield from self._count_templates()
-        for (k, K), (d, D) in self.process_pairs:
+        for (k, k_name), (d, d_name) in self.process_pairs:
             for word, past in self.pasts.items():
-                yield from _prefix_templates(past.known(k), k, d, f"of {K} to {D}", f"{word} ")
+                yield from _prefix_templates(past.known(k), k, d, f"of {k_name} to {d_name}", f"{word} ")
             if self.plan.in_order:
-                up_to = f"up to the last message of {K} that {self.slot.processes[self.owner]} has sent or delivered"
-                yield from _prefix_templates(seen(k, d), k, d, f"of {K} known to be delivered at {D}")
-                yield from _prefix_templates(seen(k, self.owner), k, d, f"of {K} to {D}, {up_to}")
-            for word, view in self.views.items() if self.has_barriers else ():
-                rest = smt.arithmetic("-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d))
-                yield Template(rest, f"the count of {word} messages of {K} to {D} that are not awaited")
+                up_to = (
+                    f"up to the last message of {k_name} that {self.slot.processes[self.owner]} has sent or delivered"
+                )
+                yield from _prefix_templates(seen(k, d), k, d, f"of {k_name} known to be delivered at {d_name}")
+                yield from _prefix_templates(seen(k, self.owner), k, d, f"of {k_name} to {d_name}, {up_to}")
+            if self.has_barriers:
+                for word, view in self.views.items():
+                    rest = smt.arithmetic(
+                        "-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d)
+                    )
+                    yield Template(rest, f"the count of {word} messages of {k_name} to {d_name} that are not awaited")
             for u, text in self._dependent_events():
-                yield Template(HIGHEST_TO(self.owner, u, k, d), f"the latest message of {K} to {D} that {text}")
-            yield Template(seen(k, d), f"the latest message of {K} that {D} is known to have sent or delivered")
-        for (u, text), (k, K) in product(self._dependent_events(), self.slot.processes.items()):
-            yield Template(HIGHEST(self.owner, u, k), f"the latest message of {K} that {text}")
+                yield Template(
+                    HIGHEST_TO(self.owner, u, k, d), f"the latest message of {k_name} to {d_name} that {text}"
+                )
+            yield Template(
+                seen(k, d), f"the latest message of {k_name} that {d_name} is known to have sent or delivered"
+            )
+        for (u, text), (k, k_name) in product(self._dependent_events(), self.slot.processes.items()):
+            yield Template(HIGHEST(self.owner, u, k), f"the latest message of {k_name} that {text}")
 
     def _boolean_templates(self) -> Iterator[Template]:
         """Yield the formulas that a flag or a set membership may stand for."""
@@ -115,37 +138,46 @@ class WeakTemplates:
         if self.has_barriers and slot.holder == CONTROL:
             yield Template(IS_BARRIER, "the send is a barrier")
         # An integer index t may be a count.
-        for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._count_templates()):
-            yield Template(within(t, term), f"{T} is from 1 to {text}")
-            yield Template(and_(le(smt.ZERO, t), le(t, term)), f"{T} is from 0 to {text}")
-            yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
-        for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._integer_templates()):
+        for (t, t_name), (term, text, _) in product(slot.axes(INT).items(), self._count_templates()):
+            yield Template(within(t, term), f"{t_name} is from 1 to {text}")
+            yield Template(and_(le(smt.ZERO, t), le(t, term)), f"{t_name} is from 0 to {text}")
+            yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{t_name} is {text}, and not 0")
+        for (t, t_name), (term, text, _) in product(slot.axes(INT).items(), self._integer_templates()):
             if len(slot.axes(PROCESS)) > 1 and slot.present is smt.TRUE:
-                yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+                yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{t_name} is {text}, and not 0")
         # Or, together with a process index k, it may name the message k.t.
-        for (t, T), (k, K) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
-            M, any_process = f"{K}.{T}", smt.fresh(PROCESS)
-            yield from (Template(self._depends(u, k, t), f"{x} {M}") for u, x in self._dependent_events() if u is not t)
-            for d, D in slot.processes.items():
-                yield from self._destination_templates(k, t, d, M, D) if d is not k else ()
+        for (t, t_name), (k, k_name) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
+            message_name, any_process = f"{k_name}.{t_name}", smt.fresh(PROCESS)
+            yield from (
+                Template(self._depends(u, k, t), f"{x} {message_name}")
+                for u, x in self._dependent_events()
+                if u is not t
+            )
+            for d, d_name in slot.processes.items():
+                if d is not k:
+                    yield from self._destination_templates(k, t, d, message_name, d_name)
             if len(slot.axes(PROCESS)) < 2:
-                for term, text, _ in self._destination_templates(k, t, any_process, M, "some process"):
+                for term, text, _ in self._destination_templates(k, t, any_process, message_name, "some process"):
                     yield Template(smt.exists([any_process], term), text)
 
-    def _destination_templates(self, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
-        """Yield statements about the message k.t and the process d, whose printed names are M and D."""
-        yield Template(DEST(k, t, d), f"{M} goes to {D}")
-        yield Template(self.view.delivered(k, t, d), f"{M} is known to be delivered at {D}")
+    def _destination_templates(self, k: Term, t: Term, d: Term, message_name: str, d_name: str) -> Iterator[Template]:
+        """Yield statements about the message k.t and the process d, with their printed names."""
+        yield Template(DEST(k, t, d), f"{message_name} goes to {d_name}")
+        yield Template(self.view.delivered(k, t, d), f"{message_name} is known to be delivered at {d_name}")
         for word, past in self.pasts.items():
-            yield Template(past.has_message_to(k, t, d), f"{M} is {word} and goes to {D}")
+            yield Template(past.has_message_to(k, t, d), f"{message_name} is {word} and goes to {d_name}")
             if self.has_barriers and self.plan.in_order:
-                yield Template(past.outstanding(k, t, d), f"{M} is outstanding at {D} among the {word} messages")
+                yield Template(
+                    past.outstanding(k, t, d), f"{message_name} is outstanding at {d_name} among the {word} messages"
+                )
             if self.has_barriers and past is not self.view.awaited:
                 is_not_awaited = and_(past.has_message_to(k, t, d), lt(self.view.awaited.known(k), t))
-                yield Template(is_not_awaited, f"{M} is {word}, goes to {D}, and is not awaited")
+                yield Template(is_not_awaited, f"{message_name} is {word}, goes to {d_name}, and is not awaited")
         for u, text in self._dependent_events():
             if u is not t:
-                yield Template(and_(self._depends(u, k, t), DEST(k, t, d)), f"{text} {M}, which goes to {D}")
+                yield Template(
+                    and_(self._depends(u, k, t), DEST(k, t, d)), f"{text} {message_name}, which goes to {d_name}"
+                )
 
 
 def _prefix_templates(top: Term, k: Term, d: Term, text: str, adjective: str = "") -> Iterator[Template]:
@@ -182,6 +214,7 @@ def dependency_candidates(
             yield only_awaited(slot.holder, [q], q, le(u, slot.value), f"each event of k up to {slot.text} depends")
     is_no_barrier = and_(le(u, STATE_VIEW.events(ME)), smt.not_(smt.substitute(barriers.send, {DEPENDS_ON: u})))
     yield only_awaited(STATE, (), ME, is_no_barrier, "a send that is no barrier would depend")
-    for test in find_predicates(algorithm.receive, CONTROL, [SENDER]) if barriers.at_receiver else ():
-        names = " and ".join(sorted(symbol.name for symbol in test.symbols))
-        yield [Conjunct(CONTROL, eq(test, IS_BARRIER), f"receive tells from {names} whether the send is a barrier")]
+    if barriers.at_receiver:
+        for test in find_predicates(algorithm.receive, CONTROL, [SENDER]):
+            names = " and ".join(sorted(symbol.name for symbol in test.symbols))
+            yield [Conjunct(CONTROL, eq(test, IS_BARRIER), f"receive tells from {names} whether the send is a barrier")]

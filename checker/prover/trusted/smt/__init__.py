@@ -1,1 +1,1 @@
-"""First-order terms, their translation to Z3, and their evaluation in finite interpretations."""
+"""First-order terms, their translation to Z3, and their evaluation in a concrete state."""

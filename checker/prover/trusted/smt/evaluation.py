@@ -1,11 +1,14 @@
-"""Evaluates terms in one finite interpretation, by compiling them to Python closures.
+"""Evaluates terms in one concrete state, without Z3, by compiling them to Python closures.
 
-An interpretation has a table of values for each function, as in one sampled state of a model. A compiled term is a
-function `lambda w, v: ...` of an interpretation w (a "world") and of the values v of its variables.
+The prover uses this to compare its formulas with the Python model, and to try guessed invariants on sampled states. An
+`Interpretation` has a table of values for each uninterpreted function. With `{V: {(1,): 2, (2,): 0}}` and two
+processes, `forall([k], le(ZERO, V(k)))` evaluates to True. A compiled term is a function `lambda interp, values: ...`
+of such an interpretation and of the values of its variables.
 
-To evaluate a quantifier with many variables, candidate values are read from equations and tables, as in a database
-join, instead of trying all combinations. In "exists k, t, d: LOG(k, t) and d = ME", the equation gives d, and the
-true rows of the table of LOG give k and t. `_plan_search` chooses these steps, and each `Finder` carries out one.
+The first part of the file speeds up quantifiers with many variables. It reads candidate values from equations and
+tables, as a database join does, instead of trying all combinations. In "exists k, t, d: LOG(k, t) and d = ME", the
+equation gives d, and the true rows of the table of LOG give k and t. `_plan_search` chooses these steps, and each
+`Finder` carries out one.
 """
 
 from __future__ import annotations
@@ -70,7 +73,9 @@ def _plan_search(
     if disjunction := next((part for part in parts if part.op == "or"), None):
         parts = [x for x in parts if x.op != "or"]  # splitting the others too would multiply the cases
         return _by_cases([plan_replacing(disjunction, case) for case in disjunction.args])
-    return lambda w, v: (v | dict(zip(unset, at, strict=True)) for at in product(*(w.domains[x.sort] for x in unset)))
+    return lambda interp, values: (
+        values | dict(zip(unset, at, strict=True)) for at in product(*(interp.domains[x.sort] for x in unset))
+    )
 
 
 def _by_equation(x: Term, value: Any, rest: Finder) -> Finder:
@@ -132,7 +137,7 @@ class Interpretation:
 
 def holds_in_all(formula: Term, interpretations: Iterable[Interpretation]) -> bool:
     """Return whether the formula is true in every interpretation."""
-    return all(one.evaluate(formula) for one in interpretations)
+    return all(sample.evaluate(formula) for sample in interpretations)
 
 
 Compiled = Callable[[Interpretation, dict[Term, int]], Any]
@@ -141,43 +146,51 @@ Compiled = Callable[[Interpretation, dict[Term, int]], Any]
 @lru_cache(maxsize=50_000)
 def compile_term(term: Term) -> Compiled:
     """Compile a term to a function of an interpretation and of the values of its variables."""
-    op, data, parts = term.op, term.data, [compile_term(a) for a in term.args]
+    op = term.op
+    data = term.data
+    parts = [compile_term(a) for a in term.args]
     if op == "const":
-        return lambda w, v: data
+        return lambda interp, values: data
     if op == "var":
-        return lambda w, v: v[term]
+        return lambda interp, values: values[term]
     if data == MEMBER:
         group, process = parts
-        return lambda w, v: bool(group(w, v) >> (process(w, v) - 1) & 1)  # see `to_bitmask`
+        return lambda interp, values: bool(
+            group(interp, values) >> (process(interp, values) - 1) & 1
+        )  # see `to_bitmask`
     if data == smt.PROCESS_OF:
         # A number that is no process's stands for an arbitrary process: here, process 1.
-        return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
+        return lambda interp, values: x if (x := parts[0](interp, values)) in interp.domains[PROCESS] else 1
     if op == "apply":
         if len(parts) > 1 and all(a.op == "var" for a in term.args):
-            # The arguments are all variables, so the key of the table can be read from v in one call.
+            # The arguments are all variables, so the key of the table can be read from values in one call.
             key = operator.itemgetter(*term.args)
-            return lambda w, v: w.tables.get(data, _EMPTY).get(key(v), 0)
-        return lambda w, v: w.tables.get(data, _EMPTY).get(tuple([p(w, v) for p in parts]), 0)
+            return lambda interp, values: interp.tables.get(data, _EMPTY).get(key(values), 0)
+        return lambda interp, values: interp.tables.get(data, _EMPTY).get(tuple([p(interp, values) for p in parts]), 0)
     if isinstance(data, Binder):
         return _compile_binder(term, parts)
     if op in ("and", "or"):
         return _compile_connective(op, parts)
     if op == "not":
         (operand,) = parts
-        return lambda w, v: not operand(w, v)
+        return lambda interp, values: not operand(interp, values)
     if op == "ite":
         test, yes, no = parts
-        return lambda w, v: yes(w, v) if test(w, v) else no(w, v)
+        return lambda interp, values: yes(interp, values) if test(interp, values) else no(interp, values)
     function: Any = OPERATORS[op]
     left, right = parts
-    return lambda w, v: function(left(w, v), right(w, v))
+    return lambda interp, values: function(left(interp, values), right(interp, values))
 
 
 def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
     if len(parts) == 1:
         return parts[0]
     a, b = parts[0], _compile_connective(op, parts[1:])
-    return (lambda w, v: a(w, v) and b(w, v)) if op == "and" else (lambda w, v: a(w, v) or b(w, v))
+    return (
+        (lambda interp, values: a(interp, values) and b(interp, values))
+        if op == "and"
+        else (lambda interp, values: a(interp, values) or b(interp, values))
+    )
 
 
 def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
@@ -195,18 +208,18 @@ def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
         choices = compile_enumerator(bound, test, compile_term)
         cases.append(((*binder.params, *bound), choices, compile_term(test), compile_term(item)))
 
-    def matching_items(w: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
+    def matching_items(interp: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
         for names, choices, test, item in cases:
-            for choice in choices(w, dict(zip(names, args, strict=False))):
+            for choice in choices(interp, dict(zip(names, args, strict=False))):
                 assignment = dict(zip(names, args + choice))  # noqa: B905 (the innermost loop)
-                if test(w, assignment):
-                    yield item(w, assignment)
+                if test(interp, assignment):
+                    yield item(interp, assignment)
 
-    def value(w: Interpretation, v: dict[Term, int]) -> int:
-        args = tuple([p(w, v) for p in parts])
+    def value(interp: Interpretation, values: dict[Term, int]) -> int:
+        args = tuple([p(interp, values) for p in parts])
         key = op, binder, args
-        if key not in w.cache:
-            w.cache[key] = _FOLDS[op](matching_items(w, args))
-        return w.cache[key]
+        if key not in interp.cache:
+            interp.cache[key] = _FOLDS[op](matching_items(interp, args))
+        return interp.cache[key]
 
     return value

@@ -1,7 +1,12 @@
-"""Decides implications between terms with Z3, by way of SMT-LIB text.
+"""Decides implications between terms (terms.py) with Z3. Every answer that a proof relies on comes from here.
 
-Z3 runs under its deterministic resource limit, so a busy machine gives the same results. Operators that Z3 does not
-know (maxima, sums, groups, process numbers) are axiomatised, and a query gets only the axioms of those that occur.
+`check_implication` asserts the hypotheses and the negated goal: `unsat` means that the goal follows, and `unknown`
+proves nothing. `Script` writes the query as SMT-LIB text with names of its own, f0, f1 and so on, and Z3 runs under a
+resource limit instead of a timeout. So neither earlier queries nor a busy machine change a result.
+
+Terms have four operators that Z3 lacks: the `greatest` number with a property, a `sum` over a range, a `group` (a set
+of processes as a value), and PROCESS_OF. Each becomes an uninterpreted function with axioms, and a query gets only the
+axioms of those that occur in it.
 """
 
 from __future__ import annotations
@@ -57,7 +62,8 @@ def _sum_axioms(term: Term) -> Iterator[Term]:
     if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:
         # The sum counts the processes that satisfy a test.
         condition, if_true, _ = item.args
-        q, test = terms.fresh(terms.PROCESS), condition if if_true is ONE else terms.not_(condition)
+        q = terms.fresh(terms.PROCESS)
+        test = condition if if_true is ONE else terms.not_(condition)
         two = terms.exists([*bound, q], and_(test, terms.substitute(test, {bound[0]: q}), terms.not_(eq(q, *bound))))
         yield forall(total.args, and_(le(total, PROCESS_COUNT), eq(terms.lt(ONE, total), two)))
 
@@ -140,9 +146,14 @@ def _parse(formulas: tuple[Term, ...], thread: int) -> z3.AstVector:
 
 
 def check_implication(
-    hypotheses: Sequence[Term], goal: Term, optional: Sequence[Term] = (), *, resource_limit: int, seed: int = 0,
+    hypotheses: Sequence[Term],
+    goal: Term,
+    optional: Sequence[Term] = (),
+    *,
+    resource_limit: int,
+    seed: int = 0,
     deadline: float | None = None,
-) -> SolverResult:  # fmt: skip
+) -> SolverResult:
     """Check whether the hypotheses imply the goal for all values of the free variables, within a resource limit.
 
     Raises TimeoutError after the `deadline`, a time of `time.monotonic()`, and KeyboardInterrupt at Ctrl-C.

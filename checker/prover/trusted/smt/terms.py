@@ -27,7 +27,10 @@ class Term:
     __slots__ = ("__weakref__", "args", "data", "free", "op", "sort", "symbols")
 
     def __init__(self, op: str, sort: str, args: tuple[Term, ...], data: Any) -> None:
-        self.op, self.sort, self.args, self.data = op, sort, args, data
+        self.op = op
+        self.sort = sort
+        self.args = args
+        self.data = data
         self.free: dict[Term, None] = {self: None} if op == "var" else {v: None for a in args for v in a.free}
         own = {data} if op == "apply" else data.body.symbols if isinstance(data, Binder) else ()
         self.symbols: frozenset[Symbol] = frozenset(own).union(*(a.symbols for a in args))
@@ -197,7 +200,8 @@ def eq(a: Term, b: Term) -> Term:
     if a is b or a.op == b.op == "const":
         return constant(a is b)
     if a.sort == INT:
-        (x, i), (y, j) = split_offset(a), split_offset(b)  # a is x + i, and b is y + j
+        x, i = split_offset(a)
+        y, j = split_offset(b)  # a is x + i, and b is y + j
         if x is y:
             return constant(i == j)
         # An equation between numbers of processes becomes one between the processes, which `solve` can use.
@@ -216,7 +220,8 @@ def all_equal(a: Sequence[Term], b: Sequence[Term]) -> Term:
 
 def le(a: Term, b: Term) -> Term:
     """Return `a <= b`."""
-    (x, i), (y, j) = split_offset(a), split_offset(b)
+    x, i = split_offset(a)
+    y, j = split_offset(b)
     return constant(i <= j) if x is y else _intern("<=", BOOL, (a, b))
 
 
@@ -244,12 +249,13 @@ def ite(test: Term, a: Term, b: Term) -> Term:
 def solve(unknowns: Sequence[Term], formula: Term) -> tuple[dict[Term, Term], Term]:
     """Solve the equations of a conjunction for the unknowns; return the solution and the substituted formula."""
     for part in conjuncts(formula):
-        for left, right in (part.args, part.args[::-1]) if part.op == "=" else ():
-            unknown, offset = split_offset(left)
-            if unknown in unknowns and unknown not in right.free:
-                value = plus(right, -offset) if offset else right
-                others, rest = solve(unknowns, substitute(formula, {unknown: value}))
-                return {**others, unknown: substitute(value, others)}, rest
+        if part.op == "=":
+            for left, right in (part.args, part.args[::-1]):
+                unknown, offset = split_offset(left)
+                if unknown in unknowns and unknown not in right.free:
+                    value = plus(right, -offset) if offset else right
+                    others, rest = solve(unknowns, substitute(formula, {unknown: value}))
+                    return {**others, unknown: substitute(value, others)}, rest
     return {}, formula
 
 
@@ -398,12 +404,13 @@ def group(p: Term, test: Term) -> Term:
         if member is p and p not in whole.free:
             return whole
     # "p is a destination or the sender of a message" becomes one term, however the model writes it.
-    for dest, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
-        if dest.data == DEST:
-            sender, number, destination = dest.args
-            is_of_message = destination is p and is_sender in (eq(p, sender), eq(sender, p))
-            if is_of_message and p not in (found := message_group(sender, number)).free:
-                return found
+    if test.op == "or" and len(test.args) == 2:
+        for dest, is_sender in (test.args, test.args[::-1]):
+            if dest.data == DEST:
+                sender, number, destination = dest.args
+                is_of_message = destination is p and is_sender in (eq(p, sender), eq(sender, p))
+                if is_of_message and p not in (found := message_group(sender, number)).free:
+                    return found
     return make_binder("group", GROUP, [p], test)
 
 

@@ -1,8 +1,18 @@
-"""Verification conditions for properties of one state or one copy that hold in whatever order packets arrive.
+"""The theory for a user's properties of one state or one packet that hold in whatever order packets arrive.
 
-The other theories of a model that is not direct assume causal order. This one assumes nothing of the network but that a
-received copy was transmitted, so it also covers a model that does not keep causal order. It knows no causal pasts, and
-proves no built-in property. ME takes the step; a copy is a message to one destination.
+An example is "the counter is never negative", of a model with buffers or relays that does not keep causal order. The
+other theories for such a model assume causal order. This one assumes only that a received copy was transmitted. So the
+induction is the textbook one: a conjunct about a state must hold after each move, and one about a copy when the copy
+leaves. It knows no causal pasts, and proves no built-in property.
+
+Terms:
+
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
 """
 
 from __future__ import annotations

@@ -1,4 +1,22 @@
-"""Lists the stored variables of a model as SMT functions."""
+"""Lists the variables of a model's state or packets as SMT functions, with the names under which reports print them.
+
+Symbolic execution encodes a nested Python value as several functions, one for each number, flag or collection in it.
+Each of them is a `Slot`. A state with a vector V and a dict LOG from (sender, number) to a count has three:
+
+    function                  sort   printed as       exists where
+    state.V(k)                Int    V[k]             always
+    state.LOG(k, t)           Bool   LOG has (k, t)   always
+    state.LOG.entry.1(k, t)   Int    LOG[k, t]        state.LOG(k, t)
+
+The theories use slots to enumerate a model's variables, and the search for an invariant guesses a meaning for each.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- A *shape* is the inferred type of a stored value.
+- The *axes* of an SMT function are its formal parameters.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +32,7 @@ from ..symexec.translation.model_interface import CONTROL, ME, SENDER, STATE, TO
 from ..symexec.values import Maybe, Words
 
 ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}
+"""For each holder, the processes that a conjunct can name without a quantifier, with their printed names."""
 LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", smt.GROUP: "gh"}
 
 
@@ -69,11 +88,7 @@ def find_slots(
     if isinstance(shape, Scalar):
         yield Slot(holder, Symbol(path, takes, shape.sort), present, text, choose_letters(takes))
     elif isinstance(shape, Fields):
-        names = [f"{text}.{name}".removeprefix("state.") for name in field_names(shape.kind)]
-        names = [f"`{text} is not None`", text] if shape.kind is Maybe else names
-        names = [f"{text}[0]", text] if shape.kind is Padded else names
-        if isinstance(shape.kind, Words):  # braces would be taken for the places of variables
-            names = [f"`{text} == {word!r}`".replace("{", "<").replace("}", ">") for word in shape.kind]
+        names = _describe_fields(shape, text)
         is_sole_field = path.endswith(".entry") and sum(not _is_constant(part) for part in shape.parts) == 1
         for i, (part_path, part) in enumerate(shape.with_paths(path)):
             part_text = names[i] if names else text if is_sole_field else f"{text}[{i}]"
@@ -89,6 +104,17 @@ def find_slots(
         slot = Slot(holder, has_key, present, membership, choose_letters(sorts), shape.kind is dict, collection=text)
         yield slot
         yield from find_slots(non_key_shape(shape), f"{path}.entry", f"{text}[{key}]", sorts, and_(present, slot.value))
+
+
+def _describe_fields(shape: Fields, text: str) -> list[str]:
+    """Return the printed names of the parts of a value that is printed as `text`; none for a plain tuple."""
+    if isinstance(shape.kind, Words):  # one of several strings; braces would be taken for the places of variables
+        return [f"`{text} == {word!r}`".replace("{", "<").replace("}", ">") for word in shape.kind]
+    if shape.kind is Maybe:  # a flag "is not None", and the value
+        return [f"`{text} is not None`", text]
+    if shape.kind is Padded:  # an unused item 0, and a vector with an item for each process
+        return [f"{text}[0]", text]
+    return [f"{text}.{name}".removeprefix("state.") for name in field_names(shape.kind)]
 
 
 def _is_constant(shape: Shape) -> bool:

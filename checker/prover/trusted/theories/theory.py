@@ -1,4 +1,23 @@
-"""The interface of a theory, with the conjuncts of an invariant and the verification conditions."""
+"""The interface of all theories: conjuncts of an invariant, verification conditions, and the class that generates them.
+
+A proof shows that an invariant holds initially, that each step preserves it, and that it implies the *goals* of a
+property. The invariant is a list of `Conjunct`s, and each of these obligations is a `Condition` about one step of one
+process. For a vector clock V, for example:
+
+    conjunct   at every process, V[k] is the number of messages of k in its causal past
+    condition  if that holds before a `receive`, and the step is taken, it holds afterwards
+    goal       `receive` refuses a packet while an earlier message to this process is missing
+
+proof_checker.py asks a `Theory` for these conditions, and gives Z3 the formulas of its `build_query`.
+
+Terms:
+
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- The *load* says whom a message may address: unicast, multicast or broadcast.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +36,11 @@ from .base import axioms
 
 @dataclass(frozen=True)
 class Conjunct:
-    """A conjunct of an invariant, with its description. `holder` says if it is about every state or every copy."""
+    """One statement of an invariant. The last two fields matter only to the search, and not to the proof."""
 
-    holder: str
+    holder: str  # STATE, CONTROL (every copy), SIGNAL (every signal) or SYSTEM
     formula: Term
-    text: str
+    text: str  # the formula in words, for the report
     template: Term | None = None
     """For a generated candidate, its statement without the restriction to some indices, such as k = d."""
     doubtful: bool = False
@@ -58,9 +77,9 @@ class Condition:
     text: str
     has_copy: bool = False
     """Whether it is about a copy that ME has not delivered, as every condition of `receive` is."""
-    in_passing: bool = False
+    may_relay: bool = False
     """Whether ME may only be relaying the copy of `receive`, so that the axioms of a receipt do not apply."""
-    keeps: Conjunct | None = None
+    preserves: Conjunct | None = None
     """The conjunct that the step must preserve; None for a goal."""
 
     @property
@@ -81,11 +100,7 @@ class Condition:
 
 
 class Theory(ABC):
-    """Generates the verification conditions of one model under a load (unicast, multicast or broadcast).
-
-    `goals` has those of each property; all other properties rely on CausalOrder. Each list in `vacuity_checks` must
-    contain an unprovable condition, or else the hypotheses are contradictory.
-    """
+    """Generates the verification conditions of one model, for the load and the channels of `bounds`."""
 
     goals: dict[str, list[Condition]]
     """The conditions of each built-in property without crashes."""
@@ -93,10 +108,13 @@ class Theory(ABC):
     """Statements such as "no send happens". If Z3 proves all of one list, the hypotheses contradict each other."""
     assumes_causal_order = True
     """Whether the axioms assume that all earlier deliveries were in causal order. That must then be proved first."""
+    lemmas: Sequence[str] = ()
+    """What a proof in this theory assumes besides the usual, for the report; see trusted/assumptions.py."""
 
     def __init__(self, bounds: Bounds) -> None:
         self.load, self.channel = bounds.dests, bounds.channel
-        self._axioms, self._induction_steps = cache(axioms.step_axioms), dict[Conjunct, list[Condition]]()
+        self._axioms = cache(axioms.step_axioms)
+        self._induction_steps = dict[Conjunct, list[Condition]]()
 
     def covers(self, problem: Problem) -> bool:
         """Return whether the axioms are true of the runs of this problem, and can express its properties."""
@@ -140,12 +158,13 @@ class Theory(ABC):
         """Return the conditions that make a conjunct hold initially and after every step."""
         if conjunct not in self._induction_steps:
             parts = (replace(conjunct, formula=part) for part in _split_formula(conjunct.formula))
-            conditions = (one for part in parts for one in self._preservation_conditions(part))
-            self._induction_steps[conjunct] = [replace(one, keeps=conjunct) for one in conditions]
+            conditions = (condition for part in parts for condition in self._preservation_conditions(part))
+            self._induction_steps[conjunct] = [replace(one, preserves=conjunct) for one in conditions]
         return self._induction_steps[conjunct]
 
     @abstractmethod
-    def _preservation_conditions(self, conjunct: Conjunct) -> Iterable[Condition]: ...
+    def _preservation_conditions(self, conjunct: Conjunct) -> Iterable[Condition]:
+        """Return the induction steps of a conjunct that is not split further."""
 
     @abstractmethod
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
@@ -153,7 +172,7 @@ class Theory(ABC):
 
     def relevant_axioms(self, condition: Condition, symbols: frozenset[smt.Symbol]) -> list[Term]:
         """Return those axioms of the step that mention only the functions that occur."""
-        step = "receive" if condition.has_copy else "relay" if condition.in_passing else condition.step
+        step = "receive" if condition.has_copy else "relay" if condition.may_relay else condition.step
         symbols |= {DEST, smt.PROCESS_COUNT.data, *(axioms.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
         symbols |= {axioms.LATEST_IN} if axioms.COUNT_IN in symbols else set()
         return [x for x in (*self._axioms(step, self.load), *axioms.group_axioms(step)) if x.symbols <= symbols]

@@ -1,7 +1,19 @@
-"""Translates statements written in Python into conjuncts: a user's properties and hints, and a model's Minimality.
+"""Translates statements written in Python into conjuncts: a user's properties and hints, and Minimality.
 
-A *fact* ((k, t), d) is a piece of control information which says that message t of k must still reach d. Minimality
-says that each *holder* (a state, or a copy of a message to one destination) has just the required facts.
+A property such as the following is executed symbolically, like the model's methods. The result is a formula about any
+one process, which the proof must then show to be invariant.
+
+    def counts_messages(state, past):
+        return sum(state.V) == len(past.sent)
+
+The argument `past` is the causal past. No model stores it, so `PropertyInterpreter` builds it from the functions of
+base/axioms.py. Minimality says that each state and each copy stores exactly the facts that causal order requires.
+
+Terms:
+
+- A *fact* ((k, t), d) says that message t of process k must still reach process d.
+- A *copy* is a message on its way to one destination; a *signal* is a control message.
+- The *holder* of a conjunct is its subject: every state (STATE), or every copy (CONTROL).
 """
 
 from __future__ import annotations

@@ -1,10 +1,22 @@
-"""Axioms that describe causal pasts to Z3 by counters (the base theory). k.t is message number t of process k.
+"""The axioms of the base theory, which describe causal pasts to Z3 by counters.
 
-The theory describes a run up to its first violation of causal order. Until then a process has delivered exactly the
-messages to it that are in its past, so one counter per sender determines the past. To make every k.t exist, each
-process is assumed to keep sending for ever afterwards. test_clocks_derived.py has Z3 derive every axiom from pasts as
-sets, and test_clocks.py cross-checks the axioms against real runs. ME is the process that takes the step. A copy is a
-message to one destination: here, message NUMBER of SENDER.
+The *causal past* of a process is the set of messages that it has sent or delivered, with their own pasts. It contains a
+prefix of each sender's messages, so one number per sender describes it, as in a vector clock: `known(k) = 3` means that
+it has messages 1 to 3 of k. `SymbolicPast` has these counters, and says how a send and a delivery change them.
+`step_axioms` returns what Z3 may assume at a step.
+
+The theory describes a run up to its first violation of causal order. Until then, a process has delivered exactly the
+messages to it that are in its past. To make every k.t exist, each process is assumed to keep sending for ever
+afterwards. tests/prover/test_clocks_derived.py has Z3 derive every axiom from pasts as sets, and test_clocks.py
+evaluates the axioms in real runs.
+
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- The *load* says whom a message may address: unicast, multicast or broadcast.
 """
 
 from __future__ import annotations
@@ -109,7 +121,10 @@ class SymbolicPast(NamedTuple):
 
     def axioms(self, owner: Term, load: str) -> list[Term]:
         """Return the axioms that hold of every past of the process `owner`."""
-        known, seen, covered, followed = self.known(k), self.seen(k, d), self.covered(k, d), self.followed(k)
+        known = self.known(k)
+        seen = self.seen(k, d)
+        covered = self.covered(k, d)
+        followed = self.followed(k)
         if_broadcast = [forall([k, d], le(followed, maximum(covered, seen)))] if load == "broadcast" else []
         return [
             forall([k], le(ZERO, known)),
@@ -235,7 +250,9 @@ g = smt.variable("g", smt.GROUP)
 @cache
 def group_axioms(step: str) -> list[Term]:
     """Return the axioms of the counters per group. The group of a message is its sender and its destinations."""
-    latest, count, own_group = LATEST_IN(k, t, g), COUNT_IN(k, t, g), smt.message_group(k, u)
+    latest = LATEST_IN(k, t, g)
+    count = COUNT_IN(k, t, g)
+    own_group = smt.message_group(k, u)
     found = [
         forall([k, t, g], implies(le(ZERO, t), smt.or_(
             eq(latest, ZERO), and_(within(latest, t), eq(smt.message_group(k, latest), g))))),
@@ -259,7 +276,8 @@ def tabulate_counters(messages: Iterable[Message]) -> Tables:
     for sender, number, dests in sorted(messages):
         numbers.setdefault(sender, {}).setdefault(smt.to_bitmask({sender, *dests}), []).append(number)
         for group, members in numbers[sender].items():
-            found[LATEST_IN][sender, number, group], found[COUNT_IN][sender, number, group] = members[-1], len(members)
+            found[LATEST_IN][sender, number, group] = members[-1]
+            found[COUNT_IN][sender, number, group] = len(members)
     return found
 
 

@@ -1,8 +1,22 @@
-"""Verification conditions of an inductive proof. Each is about one step of one process and at most one copy.
+"""The verification conditions of a direct model that keeps causal order, such as a vector-clock algorithm.
 
-The induction runs over the steps of a run up to its first violation of causal order. So only deliveries in causal order
-must preserve a conjunct of the invariant, and the first goal shows that there are no other deliveries. ME takes the
-step. A copy is a message to one destination; a direct model has no buffers, relays or control messages.
+Such a model has three steps, `start`, `send` and `receive`, which symbolic execution has turned into `Action`s: a
+guard, and a new value for each variable. Z3 must prove, from the invariant and the axioms of axioms.py:
+
+- CausalOrder: the guard of `receive` is false while an earlier message to this process is missing.
+- Delivery and NoNeedlessDelay: the guard is true once none is missing.
+- Each conjunct about a state holds after each step, and each one about a copy holds when `send` creates the copy.
+
+The induction runs up to the first violation of causal order. So only deliveries in causal order must preserve a
+conjunct, and the first goal shows that there are no others.
+
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
+- k.t is message number t of process k.
+- *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
 """
 
 from __future__ import annotations
@@ -24,8 +38,9 @@ class DirectConditions(Theory):
     """The conditions of a direct model, for the load and the channels of `bounds`."""
 
     pasts = axioms.PAST_AFTER
+    """The causal past of ME after each step."""
     at_delivery: tuple[Term, ...] = (axioms.DELIVERABLE,)
-    """`pasts` is the past of ME after each step; `at_delivery` holds at every delivery in causal order."""
+    """What holds at every delivery in causal order."""
 
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
         super().__init__(bounds)
@@ -59,7 +74,10 @@ class DirectConditions(Theory):
         return None if bounds.cuts_sends else self.goals["Delivery"]
 
     def _preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
-        start, send, receive = self.algorithm.start, self.algorithm.send, self.algorithm.receive
+        """Return the induction steps of a conjunct: at `send` for one about copies, and else at every step."""
+        start = self.algorithm.start
+        send = self.algorithm.send
+        receive = self.algorithm.receive
         if conjunct.holder == CONTROL:
             goal = smt.expand(smt.substitute(conjunct.formula, {SENDER: ME}), _post_state(send, self.pasts))
             return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, conjunct.text)]

@@ -1,4 +1,17 @@
-"""The theory of a direct model whose clock also advances at deliveries."""
+"""A variant of the base theory, for a model whose clock advances at deliveries as well as at sends.
+
+The base theory counts only messages, so it cannot say what such a clock means. This variant pretends that each delivery
+is followed by the send of a message to nobody. If a process sends, delivers and sends again, its two real messages get
+the numbers 1 and 3: exactly the values of its clock. The axioms of the base theory then apply unchanged.
+
+That is sound only if nothing can notice the new numbers, which `EventConditions.covers` tests.
+
+Terms:
+
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
+- DEST(k, t, d) says that message t of process k goes to process d.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +35,11 @@ def ignores_message_numbers(algorithm: SymbolicAlgorithm) -> bool:
         # NUMBER may occur only to ask where this message goes. Replacing those questions must make it disappear.
         *_, destination = DEST.axes
         any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(destination)}
-        for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
+        for term in (
+            action.guard,
+            *(cell.value for cell in action.cells),
+            *(obligation.formula for obligation in action.obligations),
+        ):
             reads_other_message = any(read.args[:2] != (sender, NUMBER) for read in smt.find_applications(term, [DEST]))
             if reads_other_message or NUMBER in smt.expand(term, any_dests).free:
                 return False

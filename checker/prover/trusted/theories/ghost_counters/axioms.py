@@ -1,14 +1,21 @@
-"""Axioms of ghost counters: global counts that exist only in the proof, taken now and when a packet left its sender.
+"""The axioms of ghost counters: global counts that exist only in the proof.
 
 They explain stored numbers that no causal past explains: a count of the packets on a channel, signals included, or a
-message's position among all messages sent. Like base/axioms.py, this file describes a run up to its first violation of
-causal order. test_ghost_counters.py cross-checks every axiom and every step against random runs. A packet is a copy (a
-message to one destination) or a signal (a control message). ME takes the step, the packet that it is offered comes from
-SENDER, and k.t is message t of process k.
+message's position among all messages sent. A `Snapshot` has all counters at one time: NOW before the step, THEN when
+the offered packet left its sender. If a sender attaches "the number of packets that I have transmitted to d", for
+example, the invariant says that this number is `THEN.packets(SENDER, d)`. A `Numbering` gives each message its position
+in the order of all sends, which a token can count.
 
-For example, if a sender attaches "the number of packets that I have transmitted to d", the invariant says that this
-number is THEN.packets(SENDER, d). A `Snapshot` has all counters at one time, and a `Numbering` gives each message
-its position in the order of all sends, which a token can count.
+`ghost_axioms` returns what Z3 may assume at a step. Like base/axioms.py, it describes a run up to its first violation
+of causal order. tests/prover/test_ghost_counters.py evaluates every axiom in random runs.
+
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). The packet that a
+  step receives comes from SENDER.
+- DEST(k, t, d) says that message t of process k goes to process d.
 """
 
 from __future__ import annotations
@@ -200,4 +207,5 @@ def ghost_axioms(step: str) -> Iterator[Term]:
         departure = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, is_receiver)
         yield from (*THEN.axioms(), *departure.compare(le, NOW), departure.record_packet_past(SENDER, is_receiver))
         yield smt.not_(TAKEN(SENDER, PACKET_POSITION))
-        yield from THEN.numbering_axioms(SENDER) if step == "receive" else ()
+        if step == "receive":
+            yield from THEN.numbering_axioms(SENDER)

@@ -1,14 +1,24 @@
-"""Lists what Z3 must prove about single steps of a model whose stored numbers count packets or all messages sent.
+"""The verification conditions of a model whose stored numbers count packets, or all the messages of the system.
 
-Such a number is explained by a ghost counter, a global count that exists only in the proof. An example is "the number
-on the token is the count of all messages sent before it". A conjunct about a packet refers to the counters when the
-packet left (THEN), so it is proved once, at that step. One about a state refers to the current counters (NOW), so the
-steps of other processes must preserve it too. The example needs a `Token`: if only its holder may send, no message is
-sent while it travels, and its number is still right on arrival.
+Such a number is explained by a *ghost counter* (axioms.py), a global count that exists only in the proof. An example is
+"the number on the token is the count of all messages sent before it". A conjunct about a packet refers to the counters
+when the packet left (THEN), so it is proved once, at that step. One about a state refers to the current counters (NOW),
+so the steps of other processes must preserve it too. The example also needs token.py: if only the token's holder may
+send, the number is still right on arrival.
 
-The copies of a message must leave in its `send`, and `receive` must deliver its copy or let it wait. A packet is a copy
-(a message to one destination) or a signal (a control message). ME takes the step. A `Handler` is a method of the model
-as formulas, and a `Move` is one of its guarded commands, which ME takes as one step.
+The theory assumes that the copies of a message leave in its `send`, and that `receive` delivers its copy or lets it
+wait. `_side_conditions` make Z3 prove that of the model.
+
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). The packet that a
+  step receives comes from SENDER.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 """
 
 from __future__ import annotations
@@ -21,6 +31,7 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
+from ...assumptions import TERMINATION_HYPOTHESIS
 from ...smt import terms as smt
 from ...smt.terms import DEST, Symbol, Term, and_, eq, exists, forall, implies, not_, or_
 from ...symexec import values as sym
@@ -71,11 +82,38 @@ class Effect(NamedTuple):
 
 def _branches_to(transmissions: Sequence[Transmission], to: Term) -> list[sym.Branch]:
     """Return the ways in which these transmissions produce a packet to the process `to`."""
-    return [sym.Branch(x.branch.bound, and_(x.branch.test, eq(x.to, to)), None).freshen() for x in transmissions]
+    return [
+        sym.Branch(packet.branch.bound, and_(packet.branch.test, eq(packet.to, to)), None).freshen()
+        for packet in transmissions
+    ]
 
 
 def _transmits_to(transmissions: Sequence[Transmission], to: Term) -> Term:
+    """Return the formula "one of these transmissions produces a packet to the process `to`"."""
     return or_(*(exists(way.bound, way.test) for way in _branches_to(transmissions, to)))
+
+
+def _at_departure(formula: Term, packet: Transmission, then: Snapshot) -> Term:
+    """Restate a formula about any packet for one that ME transmits, given the counters just before it leaves."""
+    definitions = ghost.define_snapshot("then", then) | base.define_past(CONTROL, base.STATE_PAST)
+    definitions[KIND] = smt.constant(packet.kind or 0)
+    definitions |= {cell.symbol: cell.value for cell in packet.cells}
+    return smt.expand(smt.substitute(formula, {SENDER: ME, TO: packet.to}), definitions)
+
+
+def _delivers_own_packet(handler: Handler, move: Move) -> Term:
+    """Return the formula "the move delivers just its packet's message if it is a receipt, and else nothing"."""
+    delivers = network.delivers_this(move) if handler.name == "receive" else not_(network.delivers_any(move))
+    return and_(delivers, not_(sym.has_several(move.deliveries)))
+
+
+def _transmits_one_copy_each(handler: Handler, move: Move) -> Term:
+    """Return the formula "TO gets one copy of the new message if it is a destination, and no other copy"."""
+    copies = [packet for packet in move.transmissions if packet.kind is None]
+    is_destination = DEST(ME, NUMBER, TO) if handler.name == "send" else smt.FALSE
+    reaches_destinations = eq(_transmits_to(copies, TO), is_destination)
+    are_new = (implies(copy.branch.test, smt.all_equal((copy.origin, copy.number), (ME, NUMBER))) for copy in copies)
+    return and_(reaches_destinations, *are_new, not_(sym.has_several(_branches_to(copies, TO))))
 
 
 def covers_model(problem: Problem) -> bool:
@@ -98,9 +136,12 @@ class GhostConditions(Theory):
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
         super().__init__(bounds)
-        self.protocol, self.to_ghost_terms = protocol, cache(self._to_ghost_terms)
+        self.protocol = protocol
+        self.to_ghost_terms = cache(self._to_ghost_terms)
         self.steps = [(handler, move) for handler in protocol.handlers for move in handler.moves]
         send, receive = protocol.handler("send"), protocol.handler("receive")
+        if any(handler.name in ITERATION_STEPS for handler in protocol.handlers):
+            self.lemmas = [TERMINATION_HYPOTHESIS]
         self.token = find_token(protocol)
         self.signals_first = not self.token and (
             any(handler.name == RECURSION_BEFORE for handler in protocol.handlers)
@@ -133,17 +174,23 @@ class GhostConditions(Theory):
 
     def compute_effect(self, handler: Handler, move: Move) -> Effect:
         """Compute the move's effect on the state, the past of ME and the ghost counters."""
-        name, effect = handler.name, Effect([], {cell.symbol: cell.value for cell in move.cells}, [])
+        name = handler.name
+        effect = Effect([], {cell.symbol: cell.value for cell in move.cells}, [])
         now = {"start": ghost.START, "receive": NOW.after_delivery()}.get(name, NOW)
-        signals = [[one] for one in move.transmissions if one.kind is not None]
-        copies = [one for one in move.transmissions if one.kind is None]
-        groups = signals  # the packets that leave together, in the order in which they are counted
+        # The copies of a message leave together, and each signal by itself. Each such group advances the counters.
+        signals = [[packet] for packet in move.transmissions if packet.kind is not None]
+        copies = [packet for packet in move.transmissions if packet.kind is None]
+        groups = signals
         if name == "send":
             groups = [*signals, copies] if self.signals_first else [copies, *signals]
         for group in groups:
-            effect.departures.extend((one, now) for one in group)
-            is_receiver = partial(DEST.__call__, ME, NUMBER) if group is copies else partial(_transmits_to, group)
-            now = now.after_send(ME) if group is copies else now.after_packets(ME, is_receiver)
+            effect.departures.extend((packet, now) for packet in group)
+            if group is copies:
+                is_receiver = partial(DEST.__call__, ME, NUMBER)
+                now = now.after_send(ME)
+            else:
+                is_receiver = partial(_transmits_to, group)
+                now = now.after_packets(ME, is_receiver)
             effect.packet_pasts.append(now.record_packet_past(ME, is_receiver))
         effect.after.update(ghost.define_snapshot("now", now))
         effect.after.update(base.define_past(STATE, base.PAST_AFTER.get(name, base.STATE_PAST)))
@@ -174,19 +221,12 @@ class GhostConditions(Theory):
             for formula, text, location in dict.fromkeys(handler.obligations):
                 yield replace(self._call_condition(handler, [], formula, text), place=location)
         for handler, move in self.steps:
-            delivers = network.delivers_this(move) if handler.name == "receive" else not_(network.delivers_any(move))
-            goal = and_(delivers, not_(sym.has_several(move.deliveries)))
-            yield self._call_condition(handler, [move.guard], goal, DELIVERS_OWN_PACKET)
-            copies = [one for one in move.transmissions if one.kind is None]
-            one_each = eq(_transmits_to(copies, TO), DEST(ME, NUMBER, TO) if handler.name == "send" else smt.FALSE)
-            are_of_this_message = (
-                implies(one.branch.test, smt.all_equal((one.origin, one.number), (ME, NUMBER))) for one in copies
-            )
-            goal = and_(one_each, *are_of_this_message, not_(sym.has_several(_branches_to(copies, TO))))
-            yield self._call_condition(handler, [move.guard], goal, ONE_COPY_EACH)
-            for one in (one for one in move.transmissions if one.kind is not None):
-                goal = not_(sym.has_several(_branches_to([one], TO)))
-                yield self._call_condition(handler, [move.guard], goal, ONE_SIGNAL)
+            yield self._call_condition(handler, [move.guard], _delivers_own_packet(handler, move), DELIVERS_OWN_PACKET)
+            yield self._call_condition(handler, [move.guard], _transmits_one_copy_each(handler, move), ONE_COPY_EACH)
+            for packet in move.transmissions:
+                if packet.kind is not None:
+                    at_most_one = not_(sym.has_several(_branches_to([packet], TO)))
+                    yield self._call_condition(handler, [move.guard], at_most_one, ONE_SIGNAL)
 
     def _delivery_conditions(self) -> Iterator[Condition]:
         """Yield conditions for Delivery in fair runs: the oldest packet stays ready, so by induction all are taken.
@@ -194,20 +234,24 @@ class GhostConditions(Theory):
         If there is a token, other signals may wait for ever; the argument then applies to the oldest copy. A FIFO
         channel must not hold the oldest packet back behind another packet of the same step.
         """
-        receive, is_fifo = self.protocol.handler("receive"), self.channel.startswith("fifo")
+        receive = self.protocol.handler("receive")
+        is_fifo = self.channel.startswith("fifo")
         if is_fifo and not self._is_oldest_offered():
             text = "no packet waits in a FIFO channel behind another of the same step"
             yield self._call_condition(receive, [], smt.FALSE, text)
         # Besides "all earlier messages are delivered", Z3 is given a name for the first own message above each stored
         # number: it exists if any does, but Z3 cannot derive a least element itself.
         oldest = [ghost.EARLIER_DELIVERED]
-        for slot in find_slots(self.protocol.state, STATE, STATE) if self.token and self.protocol.loops else ():
-            if slot.symbol.sort == smt.INT and slot.symbol.takes in ((), (smt.PROCESS,)):
-                oldest.append(ghost.first_own_above(slot.symbol(*[ME] * len(slot.symbol.takes)), smt.fresh(smt.INT)))
+        if self.token and self.protocol.loops:
+            for slot in find_slots(self.protocol.state, STATE, STATE):
+                if slot.symbol.sort == smt.INT and slot.symbol.takes in ((), (smt.PROCESS,)):
+                    oldest.append(
+                        ghost.first_own_above(slot.symbol(*[ME] * len(slot.symbol.takes)), smt.fresh(smt.INT))
+                    )
         if self.token and not is_fifo:
             yield self._call_condition(receive, oldest, receive.enabled, "the oldest copy does not wait")
             return
-        for handler in (one for one in self.protocol.handlers if one.name in ("receive", SIGNAL)):
+        for handler in (handler for handler in self.protocol.handlers if handler.name in ("receive", SIGNAL)):
             text = "the oldest packet in transit does not wait"
             yield self._call_condition(handler, [*oldest, ghost.EARLIER_TAKEN], handler.enabled, text)
 
@@ -221,7 +265,8 @@ class GhostConditions(Theory):
         if not loop_transmits and all(len(move.transmissions) < 2 for _, move in self.steps):
             return True
         names = [handler.name for handler in self.protocol.handlers]  # a recursion stands behind its method
-        has_recursion = not {RECURSION_AFTER, RECURSION_BEFORE}.isdisjoint(dropwhile(SIGNAL.__ne__, names))
+        from_first_signal = dropwhile(lambda name: name != SIGNAL, names)
+        has_recursion = not {RECURSION_AFTER, RECURSION_BEFORE}.isdisjoint(from_first_signal)
         signal_has_effects = any(
             one.name == SIGNAL and (move.transmissions or move.next_loop) for one, move in self.steps
         )
@@ -239,13 +284,10 @@ class GhostConditions(Theory):
                 yield self._step_condition(handler, move, (), conserved, text)
             if conjunct.holder == STATE:
                 yield self._step_condition(handler, move, (), smt.expand(formula, effect.after), text)
-            for one, then in effect.departures:
-                if conjunct.holder == (CONTROL if one.kind is None else SIGNAL):
-                    # A conjunct about a packet is proved as the packet leaves, with the counters of that moment.
-                    packet = ghost.define_snapshot("then", then) | base.define_past(CONTROL, base.STATE_PAST)
-                    packet |= {KIND: smt.constant(one.kind or 0)} | {cell.symbol: cell.value for cell in one.cells}
-                    goal = smt.expand(smt.substitute(formula, {SENDER: ME, TO: one.to}), packet)
-                    yield self._step_condition(handler, move, [one.branch.test], goal, text)
+            for packet, then in effect.departures:
+                if conjunct.holder == (CONTROL if packet.kind is None else SIGNAL):
+                    goal = _at_departure(formula, packet, then)
+                    yield self._step_condition(handler, move, [packet.branch.test], goal, text)
         # A conjunct that mentions the current counters must also survive their growth by other processes.
         later = smt.expand(formula, ghost.define_snapshot("now", LATER)) if conjunct.holder == STATE else formula
         if later is not formula:
@@ -257,7 +299,9 @@ class GhostConditions(Theory):
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
-        assert isinstance(condition, GhostCondition) and all(c.holder in condition.holders for c in conjuncts)
+        assert isinstance(condition, GhostCondition) and all(
+            conjunct.holder in condition.holders for conjunct in conjuncts
+        )
         step, kind = condition.step, condition.kind
         token = {AT_MOST_ONE_TOKEN: and_(*self.token.consequences(step, kind))} if self.token else {}
         definitions = token | {IDLE: smt.constant(step != ITERATION)}

@@ -1,4 +1,20 @@
-"""Finds the token of a model, and says what follows from its uniqueness."""
+"""Finds the token of a model, and says what follows if there is only one.
+
+In a token algorithm, a process may send only while it holds the token, which travels between processes in a signal. So
+while one process has it, or while it is in transit, no other process sends: the count of all messages stands still.
+`Token.consequences` states that for Z3. A proof may use it only along with the conjunct `Token.uniqueness`, whose
+induction step is `Token.is_conserved`.
+
+Terms:
+
+- ME is the process that takes the step.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
+- NOW, THEN and LATER are the global counts of packets and messages: before the step, when the received packet left, and
+  after a step of another process.
+"""
 
 from __future__ import annotations
 
@@ -35,16 +51,16 @@ class Token(NamedTuple):
 
     def is_conserved(self, handler: Handler, move: Move) -> Term:
         """Return the formula "at most one process starts with the token", or "this move creates no token"."""
-        held_after = _after_move(self.held, move)
+        held_after = _in_post_state(self.held, move)
         if handler.name == "start":
             other = smt.fresh(smt.PROCESS)
             return implies(and_(held_after, smt.substitute(held_after, {ME: other})), smt.eq(other, ME))
-        signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
+        signals = (packet.branch._replace(item=None) for packet in move.transmissions if packet.kind in self.kinds)
         tokens_after = [sym.Branch((), held_after, None), *signals]
         had_token = smt.TRUE if handler.kind in self.kinds else self.held
         return and_(
             not_(sym.has_several(tokens_after)),
-            implies(or_(*(exists(b.bound, b.test) for b in tokens_after)), had_token),
+            implies(or_(*(exists(way.bound, way.test) for way in tokens_after)), had_token),
         )
 
     def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
@@ -55,22 +71,26 @@ class Token(NamedTuple):
             yield from (not_(self.held), *THEN.same_messages(NOW))
 
 
-def _after_move(test: Term, move: Move) -> Term:
+def _in_post_state(test: Term, move: Move) -> Term:
     return smt.expand(test, {cell.symbol: cell.value for cell in move.cells})
 
 
 def _may_set(handler: Handler, held: Term) -> bool:
     """Return whether some move of the handler may change the predicate `held` from false to true."""
-    return not all(is_valid(implies(and_(move.guard, _after_move(held, move)), held)) for move in handler.moves)
+    return not all(is_valid(implies(and_(move.guard, _in_post_state(held, move)), held)) for move in handler.moves)
 
 
 def find_token(protocol: SymbolicProtocol) -> Token | None:
     """Find a state predicate that every send needs, that at most one process has at first, and that signals set."""
-    start, enabled = protocol.handler("start"), protocol.handler("send").enabled
+    start = protocol.handler("start")
+    enabled = protocol.handler("send").enabled
     for held, text in _candidate_predicates(protocol, enabled):
         if is_valid(implies(enabled, held)):
-            kinds = frozenset(one.kind for one in protocol.handlers if one.kind is not None and _may_set(one, held))
-            token, start_axioms = Token(held, text, kinds), and_(*base.step_axioms("start", "broadcast"))
+            kinds = frozenset(
+                handler.kind for handler in protocol.handlers if handler.kind is not None and _may_set(handler, held)
+            )
+            token = Token(held, text, kinds)
+            start_axioms = and_(*base.step_axioms("start", "broadcast"))
             if kinds and is_valid(implies(start_axioms, token.is_conserved(start, start.moves[0]))):
                 return token
     return None

@@ -1,10 +1,10 @@
-"""The network theory: the global state and the transition relation of a model with buffers, relays or signals.
+"""The global state and the transition relation of a model with buffers, relays or signals.
 
-Uninterpreted functions describe every process, every copy and the signals in transit; k.t is message t of process k.
-Like base/axioms.py, this file describes a run up to its first violation of causal order. test_network_axioms.py checks
-the transitions in real runs. A copy is a message to one destination, and a signal is a control message. ME takes the
-step. A `Handler` is a method of the model as formulas, and a `Move` is one of its guarded commands. The axes of a
-function are its formal parameters.
+Such a model may receive a message long before it delivers it, so its invariant must speak of all processes and packets
+together. Uninterpreted functions describe them: the model's vector V becomes "all state.V"(p, k) for all processes p,
+and TRANSMITTED, ARRIVED and KNOWN say how far each message has come. `Transition.post_state` defines each function
+after a step, in terms of those before it. Like base/axioms.py, this describes a run up to its first violation of causal
+order. tests/prover/test_network_axioms.py checks the transitions in real runs.
 
 The model's `Traffic` decides how much is assumed of packets:
 
@@ -14,8 +14,17 @@ The model's `Traffic` decides how much is assumed of packets:
 - With `batches`, `receive` may also deliver messages from the causal past of its packet's message, before that message.
   The past of ME is then the same as after delivering that message alone, so the transition does not change.
 
-For example, a model's vector V becomes the function "all state.V"(p, k) of all processes p. `Transition.post_state`
-defines each such function after a step: the move's new value for p = ME, and the old value for the others.
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. THIS_COPY = (SENDER, NUMBER, ME) is the one that ME receives or
+  delivers.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
+- The *axes* of an SMT function are its formal parameters.
 """
 
 from __future__ import annotations
@@ -47,7 +56,7 @@ LEFT_EARLIER = Symbol("left in an earlier call", LEFT.takes, BOOL)
 """The same, and r has begun another call of a method since. A crash can no longer cut that packet off."""
 AHEAD = Symbol("ahead on link", (PROCESS, INT, *LEFT.takes), BOOL)
 """ahead(k, t, q, u, d, r): r has transmitted both to d, and its first packet of k.t before its first one of q.u."""
-THIS = (SENDER, NUMBER, ME)
+THIS_COPY = (SENDER, NUMBER, ME)
 """The copy that ME receives, or whose message it delivers."""
 SEVERAL_REMAIN = smt.variable("more", BOOL)
 """Whether two or more equal signals stay in transit when ME takes one."""
@@ -60,12 +69,12 @@ def global_symbol(symbol: Symbol) -> Symbol:
 
 
 def to_global(term: Term) -> Term:
-    """Rewrite a term about the state of ME and about THIS copy with the functions of the global state."""
+    """Rewrite a term about the state of ME and about THIS_COPY with the functions of the global state."""
     of_state, of_copy = (past_symbols(holder)[0] for holder in (STATE, CONTROL))
-    definitions = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(*THIS[:2], KNOWN.axes[0])}
+    definitions = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(SENDER, NUMBER, KNOWN.axes[0])}
     for symbol in term.symbols:
-        # A function of the state gets ME as its first argument, and one of the metadata gets THIS copy.
-        if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.role):
+        # A function of the state gets ME as its first argument, and one of the metadata gets THIS_COPY.
+        if at := {STATE: (ME,), CONTROL: THIS_COPY}.get(symbol.role):
             definitions[symbol] = global_symbol(symbol)(*at, *symbol.axes)
     return smt.expand(term, definitions)
 
@@ -109,7 +118,7 @@ def held(k: Term, t: Term, d: Term) -> Term:
     return and_(ARRIVED(k, t, d), DEST(k, t, d), not_(delivered(k, t, d)))
 
 
-IN_TRANSIT, HELD = and_(TRANSMITTED(*THIS), not_(ARRIVED(*THIS))), held(*THIS)
+IN_TRANSIT, HELD = and_(TRANSMITTED(*THIS_COPY), not_(ARRIVED(*THIS_COPY))), held(*THIS_COPY)
 DELIVERABLE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, COPY_PAST.known(k))), le(t, STATE_PAST.known(k))))
 """Causal order allows ME to deliver the copy. Unlike the formula in base/axioms.py, it quantifies over messages."""
 _BASIC_INVARIANTS = {
@@ -154,22 +163,28 @@ def call_hypotheses(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term,
     if handler.kind is not None:
         return (*queue_heads, signal_symbols(protocol, handler.kind).one(*received_signal_key(protocol, handler.kind)))
     if handler.name == "receive" and protocol.traffic.second_copies:
-        return (*queue_heads, LEFT(*THIS, FROM), TRANSMITTED(*THIS))
-    from_transmitter = [eq(FROM, TRANSMITTER(*THIS))] if protocol.relays else []
+        return (*queue_heads, LEFT(*THIS_COPY, FROM), TRANSMITTED(*THIS_COPY))
+    from_transmitter = [eq(FROM, TRANSMITTER(*THIS_COPY))] if protocol.relays else []
     return (*queue_heads, IN_TRANSIT, *from_transmitter) if handler.name == "receive" else queue_heads
 
 
 def received_signal_key(protocol: SymbolicProtocol, kind: int) -> tuple[Term, ...]:
     """Return the sender, the receiver and the numbers of the signal that ME receives."""
-    sends = (x for handler in protocol.handlers for move in handler.moves for x in move.transmissions if x.kind == kind)
+    sends = (
+        packet
+        for handler in protocol.handlers
+        for move in handler.moves
+        for packet in move.transmissions
+        if packet.kind == kind
+    )
     return FROM, ME, *(cell.symbol() for cell in next(sends).cells if not cell.symbol.takes)
 
 
 @dataclass(eq=False)
 class Transition:
-    """A move of ME, restricted to the `case` in which it `delivers` the message of THIS copy, or delivers nothing.
+    """A move of ME, restricted to the `case` in which it `delivers` the message of THIS_COPY, or delivers nothing.
 
-    With batches, a `receive` that delivers THIS may deliver some of its causal past before it.
+    With batches, a `receive` that delivers THIS_COPY may deliver some of its causal past before it.
     """
 
     handler: Handler
@@ -179,28 +194,42 @@ class Transition:
 
     def post_state(self, protocol: SymbolicProtocol) -> dict[Symbol, Term]:
         """Define the global functions after the step in terms of those before it."""
-        name, updates = self.handler.name, dict[Symbol, Term]()
-        for cell in self.move.cells:
-            lifted = global_symbol(cell.symbol)
-            p, axes = lifted.axes[0], dict(zip(cell.symbol.axes, lifted.axes[1:], strict=True))
-            if name == "start":
-                updates[lifted] = smt.substitute(cell.value, axes | {ME: p})
-            elif cell.value is not cell.symbol(*cell.symbol.axes):
-                updates[lifted] = ite(eq(p, ME), smt.substitute(cell.value, axes), lifted(*lifted.axes))
+        updates = self._update_variables()
         for kind in range(len(protocol.signals)):
             updates |= self._update_signals(protocol, kind)
-        if name == "start":
+        if self.handler.name == "start":
             history = (LEFT, LEFT_EARLIER, AHEAD) if protocol.traffic.second_copies else (OLDER,)
             return updates | {KNOWN: smt.ZERO} | dict.fromkeys((TRANSMITTED, ARRIVED, *history), smt.FALSE)
-        (p, source), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), TRANSMITTED.axes
-        if name == "send":
-            updates[KNOWN] = ite(smt.all_equal((p, source), (ME, ME)), NUMBER, old)
-        elif self.delivers:
-            updates[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(source, SENDER), NUMBER, COPY_PAST.known(source))), old)
-        if name == "receive":
-            updates[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS))
+        updates |= self._update_past()
+        copy = TRANSMITTED.axes
+        if self.handler.name == "receive":
+            updates[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS_COPY))
         updates |= self._update_links() if protocol.traffic.second_copies else self._update_order()
         return updates | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
+
+    def _update_variables(self) -> dict[Symbol, Term]:
+        """Define the model's variables after the step. `start` sets those of all processes, any other step ME's."""
+        updates = {}
+        for cell in self.move.cells:
+            variable = global_symbol(cell.symbol)
+            process, *indices = variable.axes
+            renaming = dict(zip(cell.symbol.axes, indices, strict=True))
+            if self.handler.name == "start":
+                updates[variable] = smt.substitute(cell.value, renaming | {ME: process})
+            elif cell.value is not cell.symbol(*cell.symbol.axes):
+                updates[variable] = ite(eq(process, ME), smt.substitute(cell.value, renaming), variable(*variable.axes))
+        return updates
+
+    def _update_past(self) -> dict[Symbol, Term]:
+        """Define KNOWN after the step, as a vector clock: a send counts itself, and a delivery takes the maximum."""
+        process, source = KNOWN.axes
+        old = KNOWN(process, source)
+        if self.handler.name == "send":
+            return {KNOWN: ite(smt.all_equal((process, source), (ME, ME)), NUMBER, old)}
+        if self.delivers:
+            known_to_message = ite(eq(source, SENDER), NUMBER, COPY_PAST.known(source))
+            return {KNOWN: ite(eq(process, ME), maximum(old, known_to_message), old)}
+        return {}
 
     def _update_order(self) -> dict[Symbol, Term]:
         """Define OLDER after the step."""
@@ -226,7 +255,8 @@ class Transition:
         return updates | {AHEAD: or_(AHEAD(*AHEAD.axes), and_(second_is_new, first_has_left))}
 
     def _transmits(self, copy: tuple[Term, ...]) -> Term:
-        return or_(*(exists(b.bound, b.test) for b in find_transmissions(self.move, None, copy)))
+        """Return the formula "the move transmits this copy", given as (sender, number, receiver)."""
+        return or_(*(exists(way.bound, way.test) for way in find_transmissions(self.move, None, copy)))
 
     def _update_signals(self, protocol: SymbolicProtocol, kind: int) -> dict[Symbol, Term]:
         """Define the two predicates of `signal_symbols` after the step, which may receive and transmit signals."""
@@ -241,7 +271,7 @@ class Transition:
             is_taken = smt.all_equal(key, received_signal_key(protocol, kind))
             one, several = and_(one, implies(is_taken, several)), and_(several, implies(is_taken, SEVERAL_REMAIN))
         transmitted = find_transmissions(self.move, kind, key)
-        is_sent = or_(*(exists(b.bound, b.test) for b in transmitted))
+        is_sent = or_(*(exists(way.bound, way.test) for way in transmitted))
         return {
             symbols.one: or_(one, is_sent),
             symbols.several: or_(several, and_(one, is_sent), sym.has_several(transmitted)),
@@ -253,20 +283,26 @@ class Transition:
 
         They are true only if no copy is transmitted twice.
         """
-        for one in (one for one in self.move.transmissions if one.kind is None):
-            scalars = ((global_symbol(c.symbol), c.value) for c in one.cells if not c.symbol.takes)
-            for symbol, value in [(TRANSMITTER, ME), *scalars]:
-                has = eq(symbol(one.origin, one.number, one.to), value)
-                yield symbol, forall(one.branch.bound, implies(one.branch.test, has))
+        for packet in self.move.transmissions:
+            if packet.kind is None:
+                scalars = ((global_symbol(cell.symbol), cell.value) for cell in packet.cells if not cell.symbol.takes)
+                for symbol, value in [(TRANSMITTER, ME), *scalars]:
+                    has = eq(symbol(packet.origin, packet.number, packet.to), value)
+                    yield symbol, forall(packet.branch.bound, implies(packet.branch.test, has))
 
 
 def find_transmissions(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[sym.Branch]:
     """Return the ways in which a move transmits the signal with this kind and key, or this copy if `kind` is None."""
     found = []
-    for one in (one for one in move.transmissions if one.kind == kind):
-        own = (one.number, one.to) if kind is None else (one.to, *(c.value for c in one.cells if not c.symbol.takes))
-        test = and_(one.branch.test, smt.all_equal((one.origin, *own), key))
-        found.append(one.branch._replace(test=test, item=None).freshen())
+    its_key: tuple[Term, ...]
+    for packet in move.transmissions:
+        if packet.kind == kind:
+            if kind is None:
+                its_key = (packet.origin, packet.number, packet.to)
+            else:
+                its_key = (packet.origin, packet.to, *(cell.value for cell in packet.cells if not cell.symbol.takes))
+            test = and_(packet.branch.test, smt.all_equal(its_key, key))
+            found.append(packet.branch._replace(test=test, item=None).freshen())
     return found
 
 
@@ -277,17 +313,26 @@ def transmits_in_order(move: Move) -> Term:
     both come from one queue, in which the first is ahead.
     """
     *first, q, u, d = OLDER.axes
-    firsts, seconds = find_transmissions(move, None, (*first, d)), find_transmissions(move, None, (q, u, d))
-    return or_(*(
-        exists(a.bound + b.bound, and_(a.test, b.test, smt.TRUE if i < j else a.is_ahead_of(b)))
-        for i, a in enumerate(firsts if sym.is_ordered(move.packets) else ())
-        for j, b in enumerate(seconds[i:], i)
-    ))  # fmt: skip
+    firsts = find_transmissions(move, None, (*first, d))
+    seconds = find_transmissions(move, None, (q, u, d))
+    if not sym.is_ordered(move.packets):
+        return smt.FALSE
+    ways = []
+    for i, earlier in enumerate(firsts):
+        for j, later in enumerate(seconds[i:], i):
+            in_order = smt.TRUE if i < j else earlier.is_ahead_of(later)
+            ways.append(exists(earlier.bound + later.bound, and_(earlier.test, later.test, in_order)))
+    return or_(*ways)
 
 
 def delivers_this(move: Move) -> Term:
-    """Return the formula "the move delivers the message of THIS copy"."""
-    return or_(*(exists(b.bound, and_(b.test, smt.all_equal(b.item.items, THIS[:2]))) for b in move.deliveries))
+    """Return the formula "the move delivers the message of THIS_COPY"."""
+    return or_(
+        *(
+            exists(delivery.bound, and_(delivery.test, smt.all_equal(delivery.item.items, (SENDER, NUMBER))))
+            for delivery in move.deliveries
+        )
+    )
 
 
 def moves_message(protocol: SymbolicProtocol, move: Move) -> Term:
@@ -296,21 +341,35 @@ def moves_message(protocol: SymbolicProtocol, move: Move) -> Term:
     A run with finitely many sends has finitely many such moves.
     """
     ways = []
-    for one in (one for one in move.transmissions if one.kind is None):
-        is_repeated = LEFT(one.origin, one.number, one.to, ME) if protocol.traffic.second_copies else smt.FALSE
-        ways.append(exists(one.branch.bound, and_(one.branch.test, not_(is_repeated))))
+    for packet in move.transmissions:
+        if packet.kind is None:
+            is_repeated = (
+                LEFT(packet.origin, packet.number, packet.to, ME) if protocol.traffic.second_copies else smt.FALSE
+            )
+            ways.append(exists(packet.branch.bound, and_(packet.branch.test, not_(is_repeated))))
     return or_(delivers_any(move), *ways)
 
 
 def delivers_any(move: Move) -> Term:
     """Return the formula "the move delivers a message"."""
-    return or_(*(exists(b.bound, b.test) for b in move.deliveries))
+    return or_(*(exists(delivery.bound, delivery.test) for delivery in move.deliveries))
 
 
 def find_transitions(protocol: SymbolicProtocol) -> Iterator[Transition]:
-    """Yield transitions that cover all steps, provided that a `receive` that delivers anything delivers THIS."""
+    """Yield transitions that cover all steps, provided that a `receive` that delivers anything delivers THIS_COPY."""
     for handler in protocol.handlers:
         for move in handler.moves:
             for case, delivers in ((not_(delivers_any(move)), False), (delivers_this(move), True)):
                 if and_(move.guard, case) is not smt.FALSE and not (delivers and handler.name == "send"):
                     yield Transition(handler, move, and_(move.guard, case), delivers)
+
+
+def has_destination(move: Move) -> Iterator[Term]:
+    """Yield formulas which say that each message that the move may transmit has a destination."""
+    for packet in move.transmissions:
+        if (
+            packet.kind is None
+            and packet.number is not NUMBER
+            and packet.number.free.keys().isdisjoint(packet.branch.bound)
+        ):
+            yield implies(smt.le(smt.ONE, packet.number), exists([d], DEST(ME, packet.number, d)))

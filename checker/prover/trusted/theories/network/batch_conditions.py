@@ -1,8 +1,23 @@
 """The verification conditions of a `receive` that delivers a batch: messages that its packet carries, then its own.
 
-Together they say that the batch consists of the packet's message THIS and of exactly those messages to ME in its causal
-past that ME lacks, each once, in causal order. Every predecessor of a message in the batch is a predecessor of THIS
-too, so it was delivered earlier or stands earlier in the batch. The terms are those of conditions.py.
+In some algorithms, a packet with message m3 also carries the earlier m1 and m2, so that its receiver never has to wait.
+A receiver that has m1 then delivers m2 and m3 in one step.
+
+The conditions say that the batch consists of the packet's own message, and of exactly those messages to ME in its
+causal past that ME lacks, each once and in causal order. That proves causal order: a predecessor of any message in the
+batch precedes the packet's message too, so it was delivered earlier or stands earlier in the batch. conditions.py adds
+the hypotheses of each call or step.
+
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. THIS_COPY = (SENDER, NUMBER, ME) is the one that ME receives or
+  delivers.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
+- CLOCK(k, t, q) is the vector clock of message t of k: how many messages of q precede it.
 """
 
 from __future__ import annotations
@@ -16,7 +31,7 @@ from ...symexec import values as sym
 from ...symexec.translation.handlers import Handler, Move
 from ...symexec.translation.model_interface import ME, NUMBER, SENDER
 from ..base.axioms import CLOCK, within
-from .axioms import THIS, Transition, delivered, delivers_this
+from .axioms import THIS_COPY, Transition, delivered, delivers_this
 from .loop_conditions import CallCondition, StepCondition
 
 IS_MISSING = "receive delivers only messages that are addressed to this process and are not yet delivered"
@@ -28,23 +43,24 @@ IN_ORDER = "receive delivers the messages of one packet in causal order"
 
 def _deliveries_of(move: Move, sender: Term, number: Term) -> list[sym.Branch]:
     """Return the ways in which the move delivers this message."""
-    fresh = (one.freshen() for one in move.deliveries)
+    fresh = (delivery.freshen() for delivery in move.deliveries)
     return [one._replace(test=and_(one.test, smt.all_equal(one.item.items, (sender, number)))) for one in fresh]
 
 
 def integrity_conditions(receive: Handler, move: Move) -> Iterator[CallCondition]:
-    """Yield the conditions that the move delivers nothing, or else THIS and some of its past, for the first time."""
-    for one in (one.freshen() for one in move.deliveries):
-        (k, t), given = one.item.items, [move.guard, one.test]
+    """Yield the conditions that the move delivers nothing, or THIS_COPY and some of its past, each only once."""
+    for one in (delivery.freshen() for delivery in move.deliveries):
+        k, t = one.item.items
+        given = [move.guard, one.test]
         yield CallCondition(receive, given, and_(DEST(k, t, ME), not_(delivered(k, t, ME))), IS_MISSING)
-        is_carried = or_(smt.all_equal((k, t, ME), THIS), within(t, CLOCK(SENDER, NUMBER, k)))
+        is_carried = or_(smt.all_equal((k, t, ME), THIS_COPY), within(t, CLOCK(SENDER, NUMBER, k)))
         yield CallCondition(receive, given, and_(is_carried, delivers_this(move)), IS_CARRIED)
     twice = sym.has_several(_deliveries_of(move, smt.fresh(PROCESS), smt.fresh(INT)))
     yield CallCondition(receive, [move.guard], not_(twice), ONLY_ONCE)
 
 
 def order_conditions(step: Transition) -> Iterator[StepCondition]:
-    """Yield the conditions that a step which delivers THIS keeps causal order."""
+    """Yield the conditions that a step which delivers THIS_COPY keeps causal order."""
     k, t = smt.fresh(PROCESS), smt.fresh(INT)
     is_missing = [DEST(k, t, ME), within(t, CLOCK(SENDER, NUMBER, k)), not_(delivered(k, t, ME))]
     is_in_batch = or_(*(exists(one.bound, one.test) for one in _deliveries_of(step.move, k, t)))

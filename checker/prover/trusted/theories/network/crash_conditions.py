@@ -1,18 +1,28 @@
-"""The verification conditions of Delivery and Agreement when processes crash, or when packets have second copies.
+"""The verification conditions of Delivery and Agreement when processes crash, or when a message is sent repeatedly.
 
-A crashed process takes no further step, and a packet that its crash cuts off never arrives. A slow process and a slow
-packet look the same at every moment, so the invariant and the safety properties need no change. Liveness does.
+Delivery says that each live destination delivers a message in the end; Agreement demands that only if some process has
+delivered it. A crashed process takes no further step, and a packet that its crash cuts off never arrives. At every
+moment they look like a slow process and a slow packet, so safety needs no new argument. Liveness does.
 
 Take a fair run with finitely many sends. Causal pasts, transmissions, arrivals and crashes only grow, and so from some
 moment on they stay as they are. DOWN says who has crashed by then; nothing is assumed about it. Each property names the
-messages that are *owed* to their live destinations, and the past of an owed message is owed too. Suppose that a live ME
-lacks one. Then it lacks an earliest one, THIS, which causal order allows it to deliver. The conditions exclude that:
+messages that are *owed* to their live destinations, and the past of an owed message is owed too. Suppose that a live
+process ME lacks one. Then it lacks an earliest one, THIS_COPY, which causal order allows it to deliver. The conditions
+exclude that:
 
-1. `receive` accepts the packets of THIS. So by fairness each one arrives, unless a crash has cut it off.
-2. There is a packet that cannot have been cut off. So THIS has arrived.
+1. `receive` accepts the packets of that message. So by fairness each one arrives, unless a crash has cut it off.
+2. There is a packet that cannot have been cut off. So the message has arrived.
 3. ME can then take an internal step, of which there are only finitely many; or its loops leave no such message behind.
 
-The terms are those of conditions.py.
+Terms:
+
+- k.t is message number t of process k.
+- A *copy* is a message on its way to one destination. THIS_COPY = (SENDER, NUMBER, ME) is the one that ME receives or
+  delivers.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
+- A model has *second copies* if one message may reach a process in several packets.
 """
 
 from __future__ import annotations
@@ -27,31 +37,33 @@ from ...symexec.translation.handlers import Handler, SymbolicProtocol
 from ...symexec.translation.model_interface import ME, NUMBER, SENDER, SIGNAL
 from ..base.axioms import d, k, t
 from . import axioms as network
-from .axioms import ARRIVED, DELIVERABLE, HELD, KNOWN, LEFT, LEFT_EARLIER, THIS, TRANSMITTED, TRANSMITTER, r
+from .axioms import ARRIVED, DELIVERABLE, HELD, KNOWN, LEFT, LEFT_EARLIER, THIS_COPY, TRANSMITTED, TRANSMITTER, r
+from .delivery_conditions import NEXT_MESSAGE
 from .loop_conditions import CallCondition, delivers_by_loops
 
 DOWN = Symbol("down", (PROCESS,), BOOL)
 """Whether a process crashes at some time."""
-NEXT_MESSAGE = "a message whose predecessors are delivered "
 
 
 def generate_conditions(protocol: SymbolicProtocol, name: str, bounds: Bounds) -> Iterator[CallCondition]:
     """Yield the conditions of Delivery or Agreement (`name`), apart from those about loops."""
-    receive, internal = protocol.handler("receive"), protocol.handler("internal")
+    receive = protocol.handler("receive")
+    internal = protocol.handler("internal")
     if bounds.channel.startswith("fifo"):  # a packet that waits could block its link
         yield CallCondition(receive, [], receive.enabled, "a copy never waits in its channel")
-        for handler in (handler for handler in protocol.handlers if handler.name == SIGNAL):
-            yield CallCondition(handler, [], handler.enabled, "a signal never waits")
+        for handler in protocol.handlers:
+            if handler.name == SIGNAL:
+                yield CallCondition(handler, [], handler.enabled, "a signal never waits")
     yield CallCondition(receive, [DELIVERABLE], receive.enabled, NEXT_MESSAGE + "is received", has_copy=True)
     arrives = implies(and_(is_never_cut(protocol, bounds), not_(DOWN(d))), ARRIVED(k, t, d))
     if is_valid(receive.enabled):  # then the same goes for every packet, which helps if a relay needs several hops
         arrives = forall([k, t, d], arrives)
-    is_lacking = [network.sent(*THIS), not_(network.delivered(*THIS)), DELIVERABLE, not_(DOWN(ME))]
-    given = [*is_lacking, is_owed(name, bounds), smt.substitute(arrives, dict(zip((k, t, d), THIS, strict=True)))]
+    is_lacking = [network.sent(*THIS_COPY), not_(network.delivered(*THIS_COPY)), DELIVERABLE, not_(DOWN(ME))]
+    given = [*is_lacking, is_owed(name, bounds), smt.substitute(arrives, dict(zip((k, t, d), THIS_COPY, strict=True)))]
     if not bounds.crashes:
         given = [smt.expand(formula, {DOWN: smt.FALSE}) for formula in given]
     the_end = Handler("the end of a run", None, receive.location)  # no method is called; ME is any process
-    yield CallCondition(the_end, given, ARRIVED(*THIS), NEXT_MESSAGE + "reaches each destination that stays up")
+    yield CallCondition(the_end, given, ARRIVED(*THIS_COPY), NEXT_MESSAGE + "reaches each destination that stays up")
     if not delivers_by_loops(protocol):
         moves = internal.moves if any(move.deliveries for move in internal.moves) else []
         text = NEXT_MESSAGE + "leaves the receiver's buffer"
@@ -74,13 +86,13 @@ def is_never_cut(protocol: SymbolicProtocol, bounds: Bounds) -> Term:
 
 
 def is_owed(name: str, bounds: Bounds) -> Term:
-    """Return the formula "the property may demand that THIS, which was sent, is delivered".
+    """Return the formula "the property may demand that THIS_COPY, which was sent, is delivered".
 
     Without partial sends that is every message. With them, Delivery is about the causal pasts of live processes.
     Agreement is about delivered messages. They, and their pasts, are known to some process besides their sender.
     """
     if not bounds.cuts_sends:
         return smt.TRUE
-    witness = smt.fresh(PROCESS)
-    counts = not_(DOWN(witness)) if name == "Delivery" else not_(smt.eq(witness, SENDER))
-    return and_(counts, smt.le(NUMBER, KNOWN(witness, SENDER)))
+    knower = smt.fresh(PROCESS)
+    is_relevant = not_(DOWN(knower)) if name == "Delivery" else not_(smt.eq(knower, SENDER))
+    return and_(is_relevant, smt.le(NUMBER, KNOWN(knower, SENDER)))

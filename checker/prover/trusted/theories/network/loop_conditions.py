@@ -1,13 +1,25 @@
 """The verification conditions about loops such as `while some buffered message is ready: deliver it`.
 
-Each iteration counts as a step, so the invariant also holds in mid-loop and cannot say "the loop has finished".
-Delivery needs that, so separate inductions show:
+Each iteration counts as a step of its own, so the invariant also holds in mid-loop, and cannot say "the loop has
+finished". A proof of Delivery needs that, so separate inductions show:
 
 - `drained_conditions`: when a method returns, its process buffers no message that it could deliver.
 - `blocked_conditions`: when a method returns, no other loop, such as one that awaits a permit, could continue.
 - `termination_conditions` and `timer_conditions`: loops end, and internal steps cease after the last message moves.
 
-The terms are those of conditions.py, which builds a `Condition` from each `CallCondition` and `StepCondition`.
+A loop is a `Handler` too: its moves with a `next_loop` are iterations, and the others leave the loop. If it reads
+`queue[0]`, its `choices` define variables for that first entry. conditions.py completes each `CallCondition` and
+`StepCondition` with the hypotheses of its call or step.
+
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. THIS_COPY = (SENDER, NUMBER, ME) is the one that ME receives or
+  delivers.
+- A *signal* is a control message, such as an acknowledgement.
+- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
+  (`cells`), transmissions and deliveries.
 """
 
 from __future__ import annotations
@@ -20,10 +32,10 @@ from ...smt.solver import is_valid
 from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
 from ...symexec.loops.loop_steps import OUTER_VARIABLES
 from ...symexec.translation.handlers import ITERATION, Handler, Move, SymbolicProtocol
-from ...symexec.translation.model_interface import FROM, ME, SIGNAL
+from ...symexec.translation.model_interface import FROM, ME, NUMBER, SENDER, SIGNAL
 from ..base.axioms import k, t
 from . import axioms as network
-from .axioms import ARRIVED, HELD, THIS, Transition, moves_message
+from .axioms import ARRIVED, HELD, THIS_COPY, Transition, moves_message
 from .redundant_fields import find_collections
 
 NONE_DELIVERABLE = "when the method returns, the buffer has no message that causal order allows to deliver"
@@ -55,7 +67,7 @@ def drains_buffer(handler: Handler | None) -> bool:
 def delivers_by_loops(protocol: SymbolicProtocol) -> bool:
     """Return whether only loops, and no steps of `internal`, take messages out of the buffer."""
     internal = protocol.handler("internal")
-    return any(map(drains_buffer, protocol.handlers)) and not any(x.deliveries for x in internal.moves)
+    return any(map(drains_buffer, protocol.handlers)) and not any(move.deliveries for move in internal.moves)
 
 
 def drained_conditions(protocol: SymbolicProtocol, steps: Iterable[Transition]) -> Iterator[CallCondition]:
@@ -65,17 +77,18 @@ def drained_conditions(protocol: SymbolicProtocol, steps: Iterable[Transition]) 
     other message might have become deliverable. If it ends such a loop, it must leave no deliverable message. If it
     is a receipt, it must not buffer one; a second copy adds nothing to the messages that have arrived.
     """
-    is_first_copy = [not_(ARRIVED(*THIS))] if protocol.traffic.second_copies else []
-    for step in (step for step in steps if not drains_buffer(step.move.next_loop)):
-        if step.delivers:
-            only_this = forall([k, t], implies(network.held(k, t, ME), smt.all_equal((k, t), THIS[:2])))
-            yield CallCondition(step.handler, [step.case], only_this, NONE_DELIVERABLE)
-        elif drains_buffer(step.handler):
-            assumed = [step.case, network.DELIVERABLE, HELD]
-            yield CallCondition(step.handler, assumed, smt.FALSE, NONE_DELIVERABLE, has_copy=True)
-        elif step.handler.name == "receive":
-            assumed = [step.case, network.DELIVERABLE, *is_first_copy]
-            yield CallCondition(step.handler, assumed, smt.FALSE, NONE_DELIVERABLE, has_copy=True)
+    is_first_copy = [not_(ARRIVED(*THIS_COPY))] if protocol.traffic.second_copies else []
+    for step in steps:
+        if not drains_buffer(step.move.next_loop):
+            if step.delivers:
+                only_this = forall([k, t], implies(network.held(k, t, ME), smt.all_equal((k, t), (SENDER, NUMBER))))
+                yield CallCondition(step.handler, [step.case], only_this, NONE_DELIVERABLE)
+            elif drains_buffer(step.handler):
+                assumed = [step.case, network.DELIVERABLE, HELD]
+                yield CallCondition(step.handler, assumed, smt.FALSE, NONE_DELIVERABLE, has_copy=True)
+            elif step.handler.name == "receive":
+                assumed = [step.case, network.DELIVERABLE, *is_first_copy]
+                yield CallCondition(step.handler, assumed, smt.FALSE, NONE_DELIVERABLE, has_copy=True)
 
 
 def termination_conditions(protocol: SymbolicProtocol) -> Iterator[CallCondition]:
@@ -92,9 +105,13 @@ def termination_conditions(protocol: SymbolicProtocol) -> Iterator[CallCondition
 def _shrinks(loop: Handler, move: Move, path: str) -> bool:
     """Return whether the move provably removes an entry from the collection at `path`, and adds none."""
     cell = next(cell for cell in move.cells if cell.symbol.name == path)
-    axes, old, new = cell.symbol.axes, cell.symbol(*cell.symbol.axes), cell.value
+    axes = cell.symbol.axes
+    old = cell.symbol(*cell.symbol.axes)
+    new = cell.value
     fewer = and_(forall(axes, implies(new, old)), exists(axes, and_(old, not_(new))))
-    return fewer is not smt.FALSE and is_valid(implies(and_(move.guard, *(x.formula for x in loop.choices)), fewer))
+    return fewer is not smt.FALSE and is_valid(
+        implies(and_(move.guard, *(choice.formula for choice in loop.choices)), fewer)
+    )
 
 
 LOOP_BLOCKED = "when the method returns, the loop of line {} could not take another turn"
@@ -137,7 +154,9 @@ def _cannot_iterate(loop: Handler, unless: Iterable[Term] | None = None) -> Term
     The exception is for the call that is still running the loop, with those arguments.
     """
     names = {OUTER_VARIABLES[x]: smt.fresh(x.sort) for x in call_variables(loop)}
-    iterates = or_(*(exists([x for x in m.bound if x not in names], m.guard) for m in loop.moves if m.next_loop))
+    iterates = or_(
+        *(exists([x for x in move.bound if x not in names], move.guard) for move in loop.moves if move.next_loop)
+    )
     is_running = smt.FALSE if unless is None else smt.all_equal(list(names.values()), list(unless))
     return forall(list(names.values()), implies(smt.substitute(iterates, names), is_running))
 

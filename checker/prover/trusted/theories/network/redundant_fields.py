@@ -2,11 +2,22 @@
 
 If a process buffers a packet with its timestamp, the buffered timestamp equals the one that was sent. Replacing the
 first by the second lets one conjunct cover packets both in transit and in buffers. The same goes for a buffered
-message's destinations, and for a counter that stays 0. A shape is the inferred type of a stored value; a slot is one
-SMT function of it, and that function's arguments are its axes.
+message's destinations, and for a counter that stays 0.
 
-With second copies, "the timestamp that was sent" makes sense only if all packets of a message have the same. That is
-proved in the same induction. The other fields of the control information are *varying*: they belong to one packet.
+`find_redundant_fields` works like Houdini: it starts with a list of possible definitions for each field, and drops one
+that some step does not preserve, until Z3 proves all the remaining ones together.
+
+With second copies, "the timestamp that was sent" makes sense only if all packets of a message have the same. The same
+induction proves that. The other fields of a packet's metadata are *varying*: they belong to one packet.
+
+Terms:
+
+- ME is the process that takes the step.
+- A model has *second copies* if one message may reach a process in several packets.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- A *shape* is the inferred type of a stored value.
+- The *axes* of an SMT function are its formal parameters.
+- A *cell* is an SMT function with its value after a step.
 """
 
 from __future__ import annotations
@@ -34,8 +45,9 @@ def find_collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Ent
     """Yield the outermost sets and queues of a state, with their paths."""
     if isinstance(shape, Entries) and shape.item is not None:
         yield path, shape
-    for name, part in shape.with_paths(path) if isinstance(shape, Fields) else ():
-        yield from find_collections(part, name)
+    if isinstance(shape, Fields):
+        for name, part in shape.with_paths(path):
+            yield from find_collections(part, name)
 
 
 def find_message_axis(shape: Entries) -> int | None:
@@ -91,8 +103,8 @@ def find_varying_fields(protocol: SymbolicProtocol, redundant: Definitions) -> d
 def _control_symbols(protocol: SymbolicProtocol) -> list[Symbol]:
     """Return the functions of the control information if there are second copies; else none."""
     moves = (move for handler in protocol.handlers if protocol.traffic.second_copies for move in handler.moves)
-    copies = (one for move in moves for one in move.transmissions if one.kind is None)
-    return list(dict.fromkeys(cell.symbol for one in copies for cell in one.cells))
+    copies = (packet for move in moves for packet in move.transmissions if packet.kind is None)
+    return list(dict.fromkeys(cell.symbol for copy in copies for cell in copy.cells))
 
 
 def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:
@@ -101,21 +113,35 @@ def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol,
         max_indices = 1 if slot.holder == STATE else 0  # a number, or in the state also a vector
         if slot.symbol.sort == INT and slot.present is smt.TRUE and len(slot.symbol.takes) <= max_indices:
             yield slot.symbol, [smt.ZERO]
-    metadata = [global_symbol(slot.symbol) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
-    by_id = protocol.traffic.second_copies
-    carried = find_collections(protocol.control, CONTROL) if by_id else ()
-    for path, shape in (*find_collections(protocol.state), *carried):
-        if (axis := find_id_axis(shape) if by_id else find_buffer_axis(protocol, shape)) is not None:
-            for symbol in [slot.symbol for slot in find_slots(shape, path, path)][1:]:
-                message, indices = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
-                signature = tuple(x.sort for x in indices), symbol.sort
-                fitting = (one for one in metadata if (one.takes[3:], one.sort) == signature and symbol.role == STATE)
-                found = [one(*message, ME, *indices) for one in fitting]
-                if signature == ((), INT):
-                    found.append(smt.ZERO)
-                if by_id or find_message_axis(shape) is None:  # a Message or a Packet as a dict's value
-                    found += [x for x in (*message, ME) if signature == ((), x.sort)]
-                yield symbol, [DEST(*message, *indices), *found] if signature == ((PROCESS,), BOOL) else found
+    collections = list(find_collections(protocol.state))
+    if protocol.traffic.second_copies:  # packets may carry collections of messages too
+        collections += find_collections(protocol.control, CONTROL)
+    for path, shape in collections:
+        axis = find_id_axis(shape) if protocol.traffic.second_copies else find_buffer_axis(protocol, shape)
+        if axis is not None:
+            _membership, *entry_fields = find_slots(shape, path, path)
+            for slot in entry_fields:
+                yield slot.symbol, _entry_field_definitions(protocol, slot.symbol, shape, axis)
+
+
+def _entry_field_definitions(protocol: SymbolicProtocol, field: Symbol, collection: Entries, axis: int) -> list[Term]:
+    """Return the terms that a field of a buffered entry may equal. The key has the entry's message at `axis`."""
+    message = field.axes[axis : axis + 2]  # (sender, number)
+    indices = field.axes[len(collection.keys()) :]  # those of the field itself, if it is a vector or a set
+    signature = tuple(index.sort for index in indices), field.sort
+    found = []
+    if signature == ((PROCESS,), BOOL):  # a set of processes may be the message's destinations
+        found.append(DEST(*message, *indices))
+    if field.role == STATE:  # the metadata that the message's copy to ME has carried
+        for slot in find_slots(protocol.control, CONTROL, CONTROL):
+            if (slot.symbol.takes, slot.symbol.sort) == signature:
+                found.append(global_symbol(slot.symbol)(*message, ME, *indices))
+    if signature == ((), INT):
+        found.append(smt.ZERO)
+    if protocol.traffic.second_copies or find_message_axis(collection) is None:
+        # A Message or a Packet as a dict's value repeats the key, and a Packet also names its receiver.
+        found += [term for term in (*message, ME) if signature == ((), term.sort)]
+    return found
 
 
 def _find_unpreserved(protocol: SymbolicProtocol, definitions: dict[Symbol, Term]) -> Iterator[Symbol]:
@@ -134,14 +160,18 @@ def _find_unpreserved(protocol: SymbolicProtocol, definitions: dict[Symbol, Term
 
 def _compare_with_definitions(move: Move, definitions: dict[Symbol, Term]) -> Iterator[tuple[Cell, Term]]:
     """Yield each cell of the move that has a definition, with the formula that says that it agrees with it."""
-    for cell in (cell for cell in move.cells if cell.symbol in definitions):
-        yield cell, smt.eq(cell.value, definitions[cell.symbol])
-    for one in move.transmissions:
-        for cell in (cell for cell in one.cells if cell.symbol in definitions):
-            expected, axes = definitions[cell.symbol], cell.symbol.axes
-            if expected is cell.symbol(*axes):  # it is shared by the packets of the transmitted message, not of THIS
-                expected = global_symbol(cell.symbol)(one.origin, one.number, ME, *axes)
-            yield cell, smt.implies(one.branch.test, smt.eq(cell.value, expected))
+    for cell in move.cells:
+        if cell.symbol in definitions:
+            yield cell, smt.eq(cell.value, definitions[cell.symbol])
+    for packet in move.transmissions:
+        for cell in packet.cells:
+            if cell.symbol in definitions:
+                expected, axes = definitions[cell.symbol], cell.symbol.axes
+                if expected is cell.symbol(
+                    *axes
+                ):  # it is shared by the packets of the transmitted message, not of THIS_COPY
+                    expected = global_symbol(cell.symbol)(packet.origin, packet.number, ME, *axes)
+                yield cell, smt.implies(packet.branch.test, smt.eq(cell.value, expected))
 
 
 def _define_shared_fields(send: Move) -> Iterator[Term]:
@@ -150,8 +180,13 @@ def _define_shared_fields(send: Move) -> Iterator[Term]:
     The definition is the same for every receiver, and only the instance for ME is needed here. A field that depends on
     the packet, as on its destination, gets none.
     """
-    new = (one for one in send.transmissions if one.kind is None and (one.origin, one.number) == (ME, NUMBER))
+    new = (
+        packet
+        for packet in send.transmissions
+        if packet.kind is None and (packet.origin, packet.number) == (ME, NUMBER)
+    )
     for first in islice(new, 1):
-        for cell in (cell for cell in first.cells if cell.value.free.keys().isdisjoint(first.branch.bound)):
-            axes = cell.symbol.axes
-            yield smt.forall(axes, smt.eq(global_symbol(cell.symbol)(ME, NUMBER, ME, *axes), cell.value))
+        for cell in first.cells:
+            if cell.value.free.keys().isdisjoint(first.branch.bound):
+                axes = cell.symbol.axes
+                yield smt.forall(axes, smt.eq(global_symbol(cell.symbol)(ME, NUMBER, ME, *axes), cell.value))

@@ -1,14 +1,24 @@
-"""Tells Z3 how knowledge spreads in a model that lets a message overtake a part of its causal past.
+"""The axioms for a model that lets a message overtake a part of its causal past.
 
-Example: under semantic order each event names the earlier event that it depends on. If a process sends m1 and then an
-unrelated m2, a receiver may deliver m2 first, and so know of m1 without having delivered it. The base theory excludes
-that. Here a `View` therefore records deliveries apart from knowledge, and DEPENDS records the dependencies.
+Under *semantic order*, for example, each event names the earlier event that it depends on, and a message waits only for
+those. If a process sends m1 and then an unrelated m2, a receiver may deliver m2 first, and so know of m1 without having
+delivered it. The base theory (base/axioms.py) excludes that. Here a `View` therefore records deliveries apart from
+knowledge, and DEPENDS records the dependencies. `weak_axioms` returns what Z3 may assume at a step, and `views_after`
+says how the step changes the views.
 
 Some algorithms approximate the dependencies: at certain sends or internal events, the *barriers*, they make later
 messages wait for everything known so far. The messages in the past of a known barrier are *awaited*. The prover guesses
-which events are barriers; the axioms hold for any choice, as test_weak_order_axioms.py checks in random runs.
+which events are barriers. The axioms hold for any choice, as tests/prover/test_weak_order_axioms.py checks.
 
-k.t is message t of process k. ME takes the step. The copy (a message to one destination) is message NUMBER of SENDER.
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
+  those that do.
+- DEPENDS_ON is the number of the earlier event on which the current step depends.
 """
 
 from __future__ import annotations
@@ -86,6 +96,8 @@ class PastCounters(NamedTuple):
 
 
 def _combine(merge: Callable[[Term, Term], Term], a: PastCounters, b: PastCounters) -> PastCounters:
+    """Return the counters whose every field is `merge` of that field of `a` and of `b`."""
+
     def field(x: Function, y: Function) -> Function:
         return lambda *at: merge(x(*at), y(*at))
 
@@ -132,7 +144,8 @@ class View(NamedTuple):
 
     def after_delivery(self, sent: View) -> View:
         """Return the view after ME has delivered the copy; `sent` is the view just after its send."""
-        past, awaited = _combine(maximum, self.past, sent.past), _combine(maximum, self.awaited, sent.awaited)
+        past = _combine(maximum, self.past, sent.past)
+        awaited = _combine(maximum, self.awaited, sent.awaited)
 
         def seen_by_me(k: Term) -> Term:
             # ME knows best what it has delivered, so the sender's view adds nothing here but the copy itself.
@@ -224,7 +237,9 @@ def dependency_axioms(step: str) -> list[Term]:
 def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
     """Define the dependencies of an event (process, number): those of `sources`, and message NUMBER of `sender`."""
     is_sender = eq(k, sender) if sender else smt.FALSE
-    depends, highest, highest_to = and_(is_sender, eq(t, NUMBER)), ite(is_sender, NUMBER, ZERO), ZERO
+    depends = and_(is_sender, eq(t, NUMBER))
+    highest = ite(is_sender, NUMBER, ZERO)
+    highest_to = ZERO
     if sender:
         highest_to = ite(and_(is_sender, DEST(sender, NUMBER, d)), NUMBER, ZERO)
     for source in sources:
@@ -241,6 +256,7 @@ def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], se
 
 
 def _delivered_under_fifo(delivered: Symbol, seen: Function) -> Term:
+    """Return the definition "k.t is delivered at d if it goes to d, and is at most the latest that d has seen of k"."""
     *message, k, t, d = delivered.axes
     return and_(DEST(k, t, d), le(t, seen(*message, k, d)))
 

@@ -1,12 +1,19 @@
-"""Verification conditions for a direct model that guarantees an order weaker than causal order.
+"""The verification conditions of a direct model that keeps a weaker order than causal order.
 
-The proof follows a `Plan`, which says for which messages a copy waits. ME takes the step; k.t is message t of k. A copy
-is a message to one destination; a direct model has no buffers, relays or control messages. Under semantic order a copy
-waits only for what it depends on. A barrier is an event that makes its whole causal past "awaited".
+The base theory assumes that earlier deliveries were in causal order. This one assumes a `Plan` in its place, such as
+"the guard enforces FIFO order, and a copy waits for the messages that its sender had delivered". `_plan_conditions`
+show that the guard of `receive` is false until the plan allows the delivery. All other conditions may then assume that
+of each delivery. The plan is only a guess: with a wrong one, those conditions fail.
 
-For example, a plan may say "the guard enforces FIFO order, and a copy waits for the messages that its sender had
-delivered". `_plan_conditions` show that the guard of `receive` is false until that is so. All other conditions may
-then assume it of each delivery, just as the base theory assumes causal order.
+Terms:
+
+- A *direct* model has no buffers, relays or control messages: it delivers each packet as it receives it.
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
+- Under *semantic order*, each event names an earlier one on which it depends, and a message waits only for those.
+- A *barrier* is an event after which messages wait for its whole causal past. The messages in that past are *awaited*.
+- *Side conditions* (`obligations`) are what the translation into formulas assumes, such as "this index is in range".
 """
 
 from __future__ import annotations
@@ -18,6 +25,7 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import Problem
+from ...assumptions import FIFO_LEMMA
 from ...smt import terms as smt
 from ...smt.terms import DEST, Term
 from ...symexec.translation.algorithm import Action, SymbolicAlgorithm
@@ -60,6 +68,13 @@ class Plan(NamedTuple):
     barriers: Barriers = Barriers()
 
 
+def _is_accepted(receive: Action) -> Term:
+    """Return the formula "the model accepts the copy": its guard holds for some choice of DEPENDS_ON."""
+    # The two instances (no event, and the latest one) add nothing logically; they give Z3 values to try.
+    instances = (smt.substitute(receive.guard, {DEPENDS_ON: event}) for event in (smt.ZERO, STATE_VIEW.events(ME)))
+    return smt.or_(*instances, smt.exists([DEPENDS_ON], receive.guard))
+
+
 class WeakConditions(Theory):
     """Generates the conditions for the properties `names`. The induction runs up to the first step that departs from
     the plan, and the goals of every property show that there is no such step."""
@@ -69,40 +84,46 @@ class WeakConditions(Theory):
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
         super().__init__(bounds)
         assert plan.in_order or not plan.waits
-        self.algorithm, self.plan, send, receive = algorithm, plan, algorithm.send, algorithm.receive
+        assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
+        self.algorithm, self.plan = algorithm, plan
+        send, receive = algorithm.send, algorithm.receive
         self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in weak.weak_axioms(step, load)])
         self._at_delivery: tuple[Term, ...] = (IN_FIFO_ORDER,) if plan.in_order else ()
-        self._at_delivery += (weak.has_delivered_up_to(WAIT_RULES[plan.waits]),) if plan.waits else ()
-        # The model is ready if its guard holds for some dependency. The two instances (none, and the latest event) add
-        # nothing logically; they give Z3 values to try.
-        guard_instances = (smt.substitute(receive.guard, {DEPENDS_ON: x}) for x in (smt.ZERO, STATE_VIEW.events(ME)))
-        self._ready = smt.or_(*guard_instances, smt.exists([DEPENDS_ON], receive.guard))  # the model accepts the copy
-        k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
-        # Liveness: a copy is accepted once the messages to ME in its past are delivered.
-        is_undelivered = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
-        past_is_delivered: tuple[Term, ...] = (smt.forall([k, t], smt.not_(is_undelivered)),)
-        if plan.in_order:
-            past_is_delivered = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known))
-        accepts = at_step(receive, past_is_delivered, self._ready, WAITS_NO_LONGER)
-        goals = dict.fromkeys(("Delivery", "NoNeedlessDelay"), accepts)
-        if algorithm.semantic:
-            # Under semantic order, a copy must wait exactly while a message on which it depends is missing.
-            dependency_is_missing = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
-            too_early = (*self._at_delivery, dependency_is_missing, *instantiation_hints(receive.guard.symbols, k, t))
-            text, blocked = "on which it depends", smt.not_(receive.guard)
-            goals["CausalOrder"] = at_step(receive, too_early, blocked, f"a copy waits for the messages {text}")
-            dependencies_are_met = smt.not_(smt.exists([k, t], dependency_is_missing))
-            goals["NoNeedlessDelay"] = at_step(
-                receive, (dependencies_are_met,), self._ready, f"a copy waits only for messages {text}"
-            )
-        assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
-        shared_goals = [*self._plan_conditions(bounds.channel), *self._side_conditions(bounds.channel)]
-        self.goals = {name: [*([goals[name]] if name in goals else []), *shared_goals] for name in names}
-        self.goals["Delivery"], self._shared_goals = [accepts, *shared_goals], shared_goals
+        """What the plan promises of every delivery."""
+        if plan.waits:
+            self._at_delivery += (weak.has_delivered_up_to(WAIT_RULES[plan.waits]),)
+        if plan.waits and plan.in_order is FifoBy.CHANNEL and bounds.channel == "fifo":
+            self.lemmas = [FIFO_LEMMA]
+        self._ready = _is_accepted(receive)
+        own_goals = self._property_conditions()
+        self._shared_goals = [*self._plan_conditions(bounds.channel), *self._side_conditions(bounds.channel)]
+        self.goals = {name: [*own_goals.get(name, ()), *self._shared_goals] for name in (*names, "Delivery")}
         self.vacuity_checks = [
             [at_step(send, (*self._step_hypotheses(send), DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
             [at_step(receive, self._step_hypotheses(receive), smt.FALSE, "no delivery happens")],
         ]
+
+    def _property_conditions(self) -> dict[str, list[Condition]]:
+        """Return the conditions that each built-in property needs besides those of the plan."""
+        receive = self.algorithm.receive
+        k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
+        # Liveness: a copy is accepted once the messages to ME in its past are delivered.
+        is_undelivered = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
+        past_is_delivered: tuple[Term, ...] = (smt.forall([k, t], smt.not_(is_undelivered)),)
+        if self.plan.in_order:
+            past_is_delivered = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known))
+        accepts = at_step(receive, past_is_delivered, self._ready, WAITS_NO_LONGER)
+        if not self.algorithm.semantic:
+            return {"Delivery": [accepts], "NoNeedlessDelay": [accepts]}
+        # Under semantic order, a copy must wait exactly while a message on which it depends is missing.
+        dependency_is_missing = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
+        too_early = (*self._at_delivery, dependency_is_missing, *instantiation_hints(receive.guard.symbols, k, t))
+        text = "a copy waits for the messages on which it depends"
+        waits = at_step(receive, too_early, smt.not_(receive.guard), text)
+        dependencies_are_met = smt.not_(smt.exists([k, t], dependency_is_missing))
+        text = "a copy waits only for messages on which it depends"
+        waits_no_longer = at_step(receive, (dependencies_are_met,), self._ready, text)
+        return {"Delivery": [accepts], "CausalOrder": [waits], "NoNeedlessDelay": [waits_no_longer]}
 
     def covers(self, problem: Problem) -> bool:
         """Return whether the model is direct."""
@@ -123,7 +144,8 @@ class WeakConditions(Theory):
         The channel `fifo` offers the oldest copy that is ready. If a copy is ready exactly when the plan's messages are
         delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
         """
-        receive, (in_order, waits, _) = self.algorithm.receive, self.plan
+        receive = self.algorithm.receive
+        in_order, waits, _ = self.plan
         fifo = (IN_FIFO_ORDER,) if channel == "fifo-delivery" else ()
         blocked = smt.not_(receive.guard)
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
@@ -156,15 +178,19 @@ class WeakConditions(Theory):
         return action.guard, *(self._at_delivery if action.name == "receive" else ())
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
+        """Yield the induction steps of a conjunct: at `send` for one about copies, and else at every step."""
         is_copy = conjunct.holder == CONTROL
         formula = self._assume_fifo(smt.substitute(conjunct.formula, {SENDER: ME}))
         for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
-            after = weak.views_after(action.name, self.plan.barriers) | {c.symbol: c.value for c in action.cells}
+            after = weak.views_after(action.name, self.plan.barriers) | {
+                cell.symbol: cell.value for cell in action.cells
+            }
             assumed = list(self._step_hypotheses(action))
             if is_copy:
                 assumed.append(DEST(ME, NUMBER, TO))
             # A conjunct about dependencies needs the definition of those of the new event.
-            if used := formula.symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO} if action.name != "start" else None:
+            used = formula.symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO}
+            if used and action.name != "start":
                 assumed += [one for one in weak.dependency_axioms(action.name) if one.symbols & used]
             yield at_step(action, tuple(assumed), smt.expand(formula, after), conjunct.text)
 

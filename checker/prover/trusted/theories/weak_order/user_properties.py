@@ -1,7 +1,15 @@
-"""Translates a user's property or hint (candidate invariant) into a formula, in proofs without causal order.
+"""Translates a user's property or hint into a formula, for proofs that do not assume causal order.
 
-Such a Python function may read its argument `past`, the causal past of a process or of a copy (a message to one
-destination). This module gives that argument a symbolic value. A `Sent` is a message with the past of its send.
+Such a Python function may read its argument `past`, the causal past of a process or a packet: `past.sent` has its
+messages, each a `Sent` with the past of its own send, and `past.delivered` has pairs (message id, destination). This
+module gives that argument a symbolic value. It differs from the one in ../user_properties.py in one point: without
+causal order, the counters of a past do not tell what was delivered, so a separate predicate does.
+
+Terms:
+
+- k.t is message number t of process k.
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- A `Branch` is a set comprehension {item for `bound` if `test`}; a symbolic collection is a union of branches.
 """
 
 from __future__ import annotations

@@ -1,0 +1,239 @@
+"""Lists what one variable may mean, for a model that counts packets or all the messages sent.
+
+Each `Template` is a complete statement with its wording, such as "got[k] is the count of packets from k to this process
+so far". Its right side is a *ghost counter*: a global count that exists only in the proof
+(trusted/theories/ghost_counters/axioms.py). templates.py keeps the statements that hold in the sampled runs. In a pair
+such as (a, a_name), the first is a variable and the second its printed name.
+
+Terms:
+
+- k.t is message number t of process k.
+- ME is the process that takes the step.
+- A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). The packet that a
+  step receives comes from SENDER.
+- A *slot* is one stored variable as an SMT function of its indices (*axes*), such as V[k].
+- The *holder* of a variable or a conjunct is its subject: a process (STATE), or the metadata of a packet (CONTROL).
+- NOW, THEN and LATER are the global counts of packets and messages: before the step, when the received packet left, and
+  after a step of another process.
+- AMONG_ALL and AMONG_ADDRESSED give a message its position among all messages sent, and among those to one process.
+- Of the first t messages of k, LATEST(k, t, d) is the number of the last that goes to d, and COUNT_TO(k, t, d) counts
+  those that do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import permutations
+
+from ...trusted.smt import terms as smt
+from ...trusted.smt.terms import (
+    DEST,
+    INT,
+    ONE,
+    PROCESS,
+    RANK,
+    ZERO,
+    Term,
+    and_,
+    eq,
+    exists,
+    forall,
+    implies,
+    ite,
+    le,
+    not_,
+    or_,
+)
+from ...trusted.symexec.translation.model_interface import CONTROL, ME, SENDER, SIGNAL, STATE, TO
+from ...trusted.theories.base.axioms import COUNT_TO, LATEST, k, t, u, within
+from ...trusted.theories.ghost_counters.axioms import (
+    AMONG_ADDRESSED,
+    AMONG_ALL,
+    NOW,
+    PACKET_PAST,
+    TAKEN,
+    THEN,
+    Snapshot,
+)
+from ...trusted.theories.slots import Slot
+from ..base.templates import Template
+
+
+def entry_templates(slot: Slot) -> Iterator[list[Template]]:
+    """Yield templates for a set of delivered or own messages, in groups of which one template is enough."""
+    ((number, t_name),) = slot.axes(INT).items()
+    stored = slot.value
+    name = slot.text
+    position = AMONG_ALL.position(ME, number)
+    message_text = f"message {t_name} of this process"
+    if slot.present is smt.TRUE:  # the slot says which entries the set has; otherwise it is a field of an entry
+        yield list(_delivered_set_templates(slot, number, t_name))
+        own = and_(within(number, NOW.sent(ME)), *(eq(a, ME) for a in slot.axes(PROCESS)))
+        yield [
+            Template(not_(stored), f"it is never so that {name}"),
+            Template(implies(stored, own), f"{name} only if that is {message_text}, which is sent"),
+        ]
+    elif stored.sort == INT:
+        before = smt.plus(position, -1)
+        values = {
+            position: f"the place of {message_text} among all",
+            before: f"the count of all messages sent before {message_text}",
+        }
+        for word, term in (("sender", RANK(AMONG_ALL.sender(before))), ("number", AMONG_ALL.number(before))):
+            values[ite(le(ONE, before), term, ZERO)] = (
+                f"the {word} of the latest message sent before {message_text}, or 0"
+            )
+        yield [Template(eq(stored, value), f"{name} is {text}") for value, text in values.items()]
+    elif stored.sort == PROCESS:
+        yield [Template(eq(stored, ME), f"{name} is this process")]
+    elif stored.sort == smt.BOOL:
+        axes = slot.axes(PROCESS).items()
+        yield [
+            Template(eq(stored, DEST(ME, number, a)), f"{name} exactly if {message_text} goes to {a_name}")
+            for a, a_name in axes
+        ]
+
+
+def _delivered_set_templates(slot: Slot, number: Term, t_name: str) -> Iterator[Template]:
+    for a, a_name in slot.axes(PROCESS).items():
+        is_delivered = and_(DEST(a, number, ME), is_delivered_here(a, number))
+        yield Template(eq(slot.value, is_delivered), f"{slot.text} exactly if {a_name}.{t_name} is delivered here")
+
+
+def is_delivered_here(k: Term, t: Term) -> Term:
+    """Return the formula "k.t is in the causal past of ME". For a message to ME, that means delivered."""
+    return le(t, NOW.known(ME, k))
+
+
+class SlotTemplates:
+    """The templates for one slot. Only with a token can a process know which messages the whole system has sent."""
+
+    def __init__(self, holder: str, slot: Slot, has_token: bool, buffers: Sequence[Slot]) -> None:
+        self.holder = holder
+        self.slot = slot
+        self.has_token = has_token
+        self.buffers = buffers
+        self.counters, self.owner = (NOW, ME) if holder == STATE else (THEN, SENDER)
+        self.past_adjective = "known" if holder == STATE else "earlier"
+        self.snapshots = {"so far" if holder == STATE else "before it": self.counters}
+        if holder == CONTROL:
+            self.snapshots["up to it"] = THEN.after_send(SENDER)
+        self.process_pairs = list(permutations(slot.processes.items(), 2))
+
+    def _monotone_counters(self, counters: Snapshot, when: str) -> Iterator[Template]:
+        """Yield the counters that only grow."""
+        for (a, a_name), (b, b_name) in self.process_pairs:
+            yield Template(counters.packets(a, b), f"the count of packets from {a_name} to {b_name} {when}")
+        if self.has_token:
+            yield Template(counters.messages(), f"the count of all messages sent {when}")
+            for a, a_name in self.slot.processes.items():
+                yield Template(counters.addressed(a), f"the count of all messages sent to {a_name} {when}")
+                yield Template(counters.sent(a), f"the count of messages that {a_name} has sent {when}")
+
+    def _integer_terms(self) -> Iterator[Template]:
+        """Yield the counts and message numbers that an integer slot may equal."""
+        yield Template(ZERO, "0")
+        for when, counters in self.snapshots.items():
+            yield from self._monotone_counters(counters, when)
+        when, counters = next(iter(self.snapshots.items()))
+        processes = self.slot.processes.items()
+        if self.holder == SIGNAL:
+            yield Template(smt.plus(counters.packets(SENDER, TO), 1), "its place among the packets of its channel")
+        # Each is (numbering, the arguments that select its latest message, words for the destination).
+        numberings = [(AMONG_ALL, [counters.messages()], "")]
+        numberings += [(AMONG_ADDRESSED, [counters.addressed(a), a], f" to {a_name}") for a, a_name in processes]
+        if self.has_token:
+            for numbering, args, to in numberings:
+                for name, term in (("sender", RANK(numbering.sender(*args))), ("number", numbering.number(*args))):
+                    text = f"the {name} of the latest message sent{to} {when}, or 0"
+                    yield Template(ite(le(ONE, args[0]), term, ZERO), text)
+        for a, a_name in processes:
+            yield Template(counters.known(self.owner, a), f"the count of {self.past_adjective} messages of {a_name}")
+        for (a, a_name), (b, b_name) in self.process_pairs:
+            # Each limit is a's last message that counts, with the words before and after "message".
+            limits = [(counters.known(self.owner, a), f"{self.past_adjective} ", f"of {a_name} to {b_name}")]
+            if self.has_token:
+                limits += [
+                    (then.sent(a), "", f"of {a_name} to {b_name} {time}") for time, then in self.snapshots.items()
+                ]
+            for last_number, adjective, which in limits:
+                yield Template(COUNT_TO(a, last_number, b), f"the count of {adjective}messages {which}")
+                yield Template(LATEST(a, last_number, b), f"the number of the latest {adjective}message {which}")
+
+    def equalities(self) -> Iterator[Template]:
+        """Yield the templates that give the slot one exact value."""
+        stored, name = self.slot.value, self.slot.text
+        if stored.sort == INT:
+            for offset, more in ((0, ""), (1, "one more than ")):
+                for value, text, _ in self._integer_terms():
+                    yield Template(eq(stored, smt.plus(value, offset)), f"{name} is {more}{text}")
+        elif stored.sort == PROCESS:
+            yield from (Template(eq(stored, a), f"{name} is {a_name}") for a, a_name in self.slot.processes.items())
+        elif stored.sort == smt.BOOL:
+            yield from (
+                Template(not_(stored), f"it is never so that {name}"),
+                Template(stored, f"it is always so that {name}"),
+            )
+
+    def statements(self) -> Iterator[Template]:
+        """Yield bounds on a number, and statements that relate it to deliveries."""
+        stored = self.slot.value
+        name = self.slot.text
+        axes = self.slot.axes(PROCESS)
+        yield Template(le(ZERO, stored), f"{name} is at least 0")
+        when, counters = next(iter(self.snapshots.items()))
+        yield from (
+            Template(le(stored, counter), f"{name} is at most {text}")
+            for counter, text, _ in self._monotone_counters(counters, when)
+        )
+        for (a, a_name), (b, b_name) in self.process_pairs:
+            if a in axes and b is not self.owner and axes.keys() <= {a, b}:
+                # The slot may say "b must first take this many packets from a". Then each known message k.t that b has
+                # not delivered should be in the past of one of the packets named.
+                in_past = le(t, PACKET_PAST(a, b, stored, k))
+                is_covered = or_(exists([a], in_past), smt.substitute(in_past, {a: self.owner}))
+                pending = and_(DEST(k, t, b), le(t, counters.known(self.owner, k)), smt.lt(counters.known(b, k), t))
+                text = f"each {self.past_adjective} message to {b_name} is delivered, or for some {a_name} it is in "
+                text += f"the past of packet number {name} from {a_name} to {b_name}"
+                yield Template(forall([k, t], implies(pending, is_covered)), text)
+        if self.holder == STATE:
+            yield from self._delivery_templates(stored, name, axes)
+
+    def _own_message_templates(self, x: Term) -> Iterator[Template]:
+        """Yield "each message of ME is among the first x of the system", alone and with "or is in this buffer"."""
+        later = and_(within(t, NOW.sent(ME)), smt.lt(x, AMONG_ALL.position(ME, t)))
+        name = self.slot.describe(["this process"] * len(self.slot.letters))
+        text = f"each of its own messages is among the first {name} of all"
+        yield Template(not_(exists([t], later)), text)
+        for buffer in self.buffers:
+            has = buffer.symbol(*(t if sort == INT else ME for sort in buffer.symbol.takes))
+            yield Template(forall([t], implies(later, has)), f"{text}, or is in {buffer.collection}")
+
+    def _delivery_templates(self, x: Term, name: str, axes: dict[Term, str]) -> Iterator[Template]:
+        """Yield guesses that x measures progress, such as "ME has taken exactly the first x packets from a"."""
+        if len(axes) == 1:
+            for a, a_name in axes.items():
+                text = f"the first {name} packets from {a_name}"
+                yield Template(forall([u], eq(TAKEN(a, u), within(u, x))), f"it has taken exactly {text}")
+                in_past = and_(DEST(k, t, ME), le(u, x), le(t, PACKET_PAST(a, ME, u, k)))
+                text = f"it has delivered the messages to it in the pasts of {text}"
+                yield Template(forall([k, t, u], implies(in_past, is_delivered_here(k, t))), text)
+        if not self.has_token:
+            return
+        covered = forall(
+            [k, t], implies(and_(DEST(k, t, ME), le(AMONG_ALL.position(k, t), x)), is_delivered_here(k, t))
+        )
+        yield Template(covered, f"it has delivered the messages to it among the first {name} of all")
+        yield from self._own_message_templates(smt.substitute(x, dict.fromkeys(axes, ME)))
+        senders = [
+            (k, ""),
+            *((a, f" from {a_name}") for a, a_name in axes.items()),
+        ]  # any sender, or an index of the slot
+        for a, of in senders:
+            for position, words in (
+                (t, "number"), (AMONG_ALL.position(a, t), "place among all messages"),
+                (AMONG_ADDRESSED.position(a, t, ME), "place among the messages to it"),
+            ):  # fmt: skip
+                for test, below in ((le(position, x), "at most"), (smt.lt(position, x), "below")):
+                    text = f"it has delivered a message to it{of} exactly if the message's {words} is {below} {name}"
+                    yield Template(forall([k, t], implies(DEST(a, t, ME), eq(test, is_delivered_here(a, t)))), text)
