@@ -77,9 +77,7 @@ class State:
 
         # What single modules remember from one operation to the next.
         self.collection_by_size: dict[Term, SymCollection] = {}  # `sizes`: the argument of each `len`
-        self.all_keys: dict[
-            Site, SymCollection
-        ] = {}  # `dicts`: the last result of `with_all_keys` for each defaultdict
+        self.all_keys: dict[Site, SymCollection] = {}  # `dicts`: each defaultdict's last result of `with_all_keys`
         self.iterated_dicts: dict[Site, SymCollection] = {}  # those of them that an enclosing loop goes through
         self.consumed_calls: set[ast.expr] = set()  # `expressions`: the arguments of `list(...)` and `tuple(...)`
         self.consumed_function: Value = None  # the function of the call that is about to run, if it is such an argument

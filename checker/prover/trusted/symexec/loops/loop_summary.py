@@ -8,7 +8,7 @@ These kinds of loops are supported:
 - Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
 
 A variable is encoded by SMT functions, such as V(i) for a vector; their parameters, here i, are its *axes*. A *cell*
-defines one such function (see `shapes`). After one iteration of the first example, the cell of V is "max(V(k), T(k)) if
+defines one such function (see `cells`). After one iteration of the first example, the cell of V is "max(V(k), T(k)) if
 i == k, else V(i)". Z3 shows that it changes only at i == k, so k is the *key* of the write, and putting i for k gives
 the value after the loop: max(V(i), T(i)). The iteration is a `Branch`: its loop variables are `bound`, and pass `test`.
 """

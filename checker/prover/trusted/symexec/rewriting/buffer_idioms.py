@@ -17,7 +17,7 @@ The body is a tree of `if` statements. A *skipping* leaf leaves the entry in the
         else:
             break
 
-That is exact only if skipping has no effect; `paths` checks that for a loop which is marked `is_search`. The conditions
+That is exact only if skipping has no effect; `buffer_iteration` checks that for a loop marked `is_search`. Conditions
 that depend on values are checked by calls of the evaluator (`Intrinsic`). Where rotation changes the order of the
 queue, the formulas forget that order.
 

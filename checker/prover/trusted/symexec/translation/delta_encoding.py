@@ -12,7 +12,7 @@ For example, a copy may carry only the changed entries of a vector clock, and `r
 1. `_find_decoders` finds that expression, the `Decoder`, among those that `receive` evaluates.
 2. `DecodingModel` lets the sender evaluate it too, and attach the result to the copy as *ghost data*: data for the
    proof, on which no step of the model depends.
-3. `_DecodingInterpreter` translates the wrapped model, and reads that result where `receive` has the expression.
+3. The wrapped model is translated with `_ReadDecoded`, which reads that result where `receive` has the expression.
 """
 
 from __future__ import annotations
