@@ -77,7 +77,7 @@ def _find_by_kind(task: Task) -> Dependencies:
         case engine_tasks.ModelProofTask():
             return _for_any_model("api.proof", tools=[_describe_library("z3-solver")])
         case engine_tasks.TlcTask():
-            found = _for_any_model("tlc.manifest_runs", tools=[_describe_tlc()])
+            found = _for_any_model("tlc.cross_check.manifest_runs", tools=[_describe_tlc()])
             return found._replace(files=found.files | _collect_files(("precede.tla",)))
         case engine_tasks.StudyTask():
             modules = ("simulation.study.claims", "simulation.study.job", "simulation.study.study_folder")
