@@ -17,6 +17,7 @@ from precede.checker.prover.invariants.base.event_clocks import EventClockStrate
 from precede.checker.prover.invariants.base.strategy import Strategy
 from precede.checker.prover.invariants.ghost_counters.strategy import GhostCounterStrategy
 from precede.checker.prover.invariants.network.strategy import DeltaStrategy, NetworkStrategy
+from precede.checker.prover.invariants.order_free import OrderFreeStrategy
 from precede.checker.prover.invariants.outcome import Outcome
 from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.weak_order.strategy import WeakOrderStrategy
@@ -31,8 +32,10 @@ from precede.checker.prover.trusted.theories.base.conditions import DirectCondit
 from precede.checker.prover.trusted.theories.base.event_clocks import EventConditions
 from precede.checker.prover.trusted.theories.ghost_counters.conditions import GhostConditions
 from precede.checker.prover.trusted.theories.network.conditions import NetworkConditions
+from precede.checker.prover.trusted.theories.order_free import OrderFreeConditions
 from precede.checker.prover.trusted.theories.weak_order.conditions import WeakConditions
 from precede.models.catalog import CATALOG
+from tests.cases.prove import total_order
 from tests.common.fixtures.provable_loops import Walrus
 from tests.common.support.mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on
 from tests.prover.test_event_clocks import Stamps
@@ -81,6 +84,9 @@ CASES = {
     "ghost-counters": Case(GhostCounterStrategy, CATALOG["sa"], {"settings": ["K=1"]}, [
         ("return None  # d1", "pass"), ("DELIV = counted(DELIV, i)  # d2 count", "pass"),
     ]),
+    "order-free": Case(OrderFreeStrategy, total_order.M, {"properties": [total_order.counts_are_natural]}, [
+        ('state["got"] += 1', 'state["got"] -= 1'), ('"got": 0', '"got": -1'),
+    ]),
 }  # fmt: skip
 
 
@@ -90,6 +96,9 @@ def conditions_of(problem, strategy):
     match strategy:
         case WeakOrderStrategy():
             return WeakConditions(translate_direct(model), bounds, strategy.weak_search.plan, Outcome(problem, 1).names)
+        case OrderFreeStrategy():
+            (own,) = (each for each in choose_strategies(problem, (), print) if type(each) is OrderFreeStrategy)
+            return OrderFreeConditions(own.encoding, bounds, Outcome(problem, 1).names)
         case GhostCounterStrategy():
             return GhostConditions(translate_prompt(model, bounds.dests), bounds)
         case DeltaStrategy():

@@ -22,13 +22,13 @@ import numpy as np
 from precede.checker.support.native.arrays import Int32s, Int64s
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from ..steps.causal_pasts import bit_in_word, slot_of
-from ..storage.interning import find_joint
 from ..steps.local_steps import WAITS
 from ..steps.protocol_tables import OPTIONAL
+from ..storage.interning import find_joint
 from ..storage.settings import SystemConfig
-from .state_vectors import CRASHES, RESTARTS, Scratch, faults_used
 from ..storage.step_tables import MissingSteps
 from ..storage.tables import CRASHED_ID, UNKNOWN, IntMap, SpaceTables, find_slot, mix, pair_key
+from .state_vectors import CRASHES, RESTARTS, Scratch, faults_used
 
 NEGATIVE_INDICES = False
 

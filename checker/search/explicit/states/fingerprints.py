@@ -19,8 +19,8 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Bools, Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import kernel
-from .state_vectors import Successors
 from ..storage.tables import MAX_LOAD, new_hash_index
+from .state_vectors import Successors
 
 
 class FingerprintSet(NamedTuple):

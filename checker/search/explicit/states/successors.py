@@ -19,16 +19,58 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
-from .actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
-from ..steps.causal_pasts import is_subset
-from .enabled_actions import RENDEZVOUS, UNKNOWN_STEP, has_spontaneous_step, has_undelivered, look_up_others, look_up_receive, look_up_receives, look_up_sends, prefetch_look_ups, prefetch_steps, report_recoveries, scenario_allows, select_receives
-from ..storage.interning import find_joint
 from ..checks.local_checks import DEADLOCK, FAILED, NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT
+from ..steps.causal_pasts import is_subset
 from ..steps.local_steps import WAITS_NEEDLESSLY
 from ..steps.protocol_tables import OPTIONAL
-from .state_vectors import CRASHES, DUPLICATES, LOSSES, NO_FAULT, FirstViolations, Scratch, Successors, add_successor, apply_step, count_packets, cut_packets, faults_used, hash_item, hash_state, is_crash_notice, is_repeated, mark_reached, may_be_cut, next_fault_of, put_in_transit, record_bits, remove_packet, set_local, start_successor, start_without_packet, transmit, use_fault
+from ..storage.interning import find_joint
 from ..storage.step_tables import MissingSteps
 from ..storage.tables import LocalSteps, SpaceTables
+from .actions import DUPLICATION, LOSS, MAX_ALTERNATIVES, PLACES_PER_PACKET, RECEIPT
+from .enabled_actions import (
+    RENDEZVOUS,
+    UNKNOWN_STEP,
+    has_spontaneous_step,
+    has_undelivered,
+    look_up_others,
+    look_up_receive,
+    look_up_receives,
+    look_up_sends,
+    prefetch_look_ups,
+    prefetch_steps,
+    report_recoveries,
+    scenario_allows,
+    select_receives,
+)
+from .state_vectors import (
+    CRASHES,
+    DUPLICATES,
+    LOSSES,
+    NO_FAULT,
+    FirstViolations,
+    Scratch,
+    Successors,
+    add_successor,
+    apply_step,
+    count_packets,
+    cut_packets,
+    faults_used,
+    hash_item,
+    hash_state,
+    is_crash_notice,
+    is_repeated,
+    mark_reached,
+    may_be_cut,
+    next_fault_of,
+    put_in_transit,
+    record_bits,
+    remove_packet,
+    set_local,
+    start_successor,
+    start_without_packet,
+    transmit,
+    use_fault,
+)
 
 NEGATIVE_INDICES = False
 

@@ -23,9 +23,9 @@ import numpy as np
 
 from precede.checker.support.native.arrays import Int32s, Int64s, Word, Words
 from precede.checker.support.native.kernels import flat, inlined, kernel, prefetch
+from ..storage.tables import MAX_LOAD, Array, SpaceTables, StateStore, mix
 from .state_vectors import Successors, hash_state
 from .successors import ThreadBuffers, expand_state
-from ..storage.tables import MAX_LOAD, Array, SpaceTables, StateStore, mix
 
 NEGATIVE_INDICES = False
 
