@@ -376,14 +376,21 @@ def record_comparison(
 
 
 class ComparisonReport(JobResult):
-    """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more)."""
+    """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more).
 
-    trace = None
+    `trace` is the first of them, in deliveries, else facts, else sizes, and `explanation` says what differs at its end.
+    They are None and empty if the models do not differ.
+    """
+
+    trace: Trace | None = None
 
     def __init__(self, problem: Problem, models: tuple[LoadedModel, LoadedModel], comparison: Comparison) -> None:
         self.bounds, self.models, self.comparison = problem.bounds, models, comparison
         record = partial(record_comparison, comparison, models, self.bounds)
         self.traces = {(measure, side): record(run.schedule or ()) for measure, side, run in comparison.differences()}
+        first = comparison.first_difference()
+        self.trace = None if first is None else self.traces[first[:2]]
+        self.explanation = "" if first is None else first[2].explanation
         self.notes = list(problem.notes)
         if not (comparison.copies and comparison.delivers):
             self.notes.append(NOTHING_DELIVERED if comparison.copies else NOTHING_COMPARED)

@@ -205,6 +205,13 @@ class CrossCheck(JobResult):
         return self.state_sets.unmatched if self.state_sets else UnmatchedFields()
 
     @property
+    def verdict(self) -> str:
+        """`holds`, `violated`, `incomplete` or `disagree`; `not applicable` if the specification was only written."""
+        if self.exit_code == DISAGREE:
+            return Verdict.DISAGREE
+        return Verdict.HOLDS if self.holds else super().verdict
+
+    @property
     def holds(self) -> bool:
         """Whether both explored the whole bound, found no violation, and agree."""
         return self.precede is not None and self.exit_code == HOLDS

@@ -33,7 +33,7 @@ ANSWERS = {
 }
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class ReplicaAssumptions(JobResult):
     """A `Cell` for each fault ("" for none) and channel. A row is missing if the work was `interrupted` before it."""
 

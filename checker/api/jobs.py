@@ -5,9 +5,10 @@ A *job* is one task of precede, such as `check` or `audit`, offered both as a co
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from os import PathLike
 from typing import TYPE_CHECKING
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -63,3 +64,11 @@ def library_call() -> Iterator[None]:
         except OSError as error:
             where = f"{error.filename}: " if error.filename else ""
             raise EnvironmentProblem(f"{where}{error.strerror or error}") from error
+
+
+def name_models(models: str | PathLike[str] | Iterable[str | PathLike[str]]) -> tuple[str, ...]:
+    """Return one model, or several, as strings, for a job that loads them by name. Raises UsageError for a class."""
+    given = list(models) if isinstance(models, Iterable) and not isinstance(models, str) else [models]
+    if not all(isinstance(model, str | PathLike) for model in given):
+        raise UsageError('this job loads a model by its name: give a built-in one, or "path/to/file.py:Class"')
+    return tuple(map(str, given))

@@ -1,10 +1,10 @@
-"""A model in real processes: `LiveRunOptions`, the dispatcher `run_live`, and its result."""
+"""A model in real processes: `LiveRunOptions`, the dispatcher `run_live`, its result, and `precede.run`."""
 
 from __future__ import annotations
 
 import secrets
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -12,9 +12,21 @@ from typing import TYPE_CHECKING, Any
 from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem_options import ProblemOptions
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, ModelError, UsageError
-from precede.checker.support.options import SEED, Duration, Integer, Number, Section, option, option_like, validate
+from precede.checker.support.options import (
+    SEED,
+    Duration,
+    Integer,
+    Number,
+    Section,
+    build_options,
+    option,
+    option_like,
+    validate,
+)
 from precede.checker.support.progress import ProgressLine, counted, text_callback
 from precede.checker.support.verdicts import Verdict, worst_exit_code
+from .jobs import library_call, name_models
+from .results import save_trace
 
 if TYPE_CHECKING:
     from precede.checker.analyses.live.group import GroupRun
@@ -43,7 +55,7 @@ class LiveRunOptions:
     readings: tuple[str, ...] = option_like(ProblemOptions, "readings")
     settings: tuple[str, ...] = option_like(ProblemOptions, "settings")
     time_limit: float | None = option(None, "Stop after this time.", Duration(), "SECONDS", section=Section.LIMITS)
-    out: str | None = option(None, "Keep the logs in this folder.", metavar="DIR", section=Section.OUTPUT)
+    out: str | Path | None = option(None, "Keep the logs in this folder.", metavar="DIR", section=Section.OUTPUT)
 
     def __post_init__(self) -> None:
         validate(self)
@@ -130,6 +142,14 @@ class LiveRunResult(JobResult):
         """Holds, violated or incomplete, for this one run."""
         return {HOLDS: Verdict.HOLDS, INCOMPLETE: Verdict.INCOMPLETE}.get(self.exit_code, Verdict.VIOLATED)
 
+    @property
+    def holds(self) -> bool:
+        """Whether the verdict is `holds`. The result is true only then."""
+        return self.verdict == Verdict.HOLDS
+
+    def __bool__(self) -> bool:
+        return self.holds
+
     def _build_answer(self) -> str:
         run = self.run
         for process, message in run.repeated.items():
@@ -198,3 +218,33 @@ class LiveRunResult(JobResult):
             "seconds": run.seconds,
             "latency": {name: self._find_latency(q) for name, q in (("median", 0.5), ("p99", 0.99), ("longest", 1))},
         }
+
+
+def run(
+    model: str | Path,
+    *,
+    processes: int = LiveRunOptions.processes,
+    questions: int = LiveRunOptions.questions,
+    interval: float = LiveRunOptions.interval,
+    delay: float = LiveRunOptions.delay,
+    size: int = LiveRunOptions.size,
+    seed: int = LiveRunOptions.seed,
+    reading: Iterable[str] | str = (),
+    set: Mapping[str, Any] | Iterable[str] | str = (),
+    time_limit: float | None = None,
+    out: str | Path | None = None,
+    trace: str | Path | None = None,
+) -> LiveRunResult:
+    """Run a model in real processes on loopback, with random delays between them, and audit their logs.
+
+    `model` is a built-in name or "path/to/file.py:Class", since each process loads it. The options are those of
+    `precede run`, with times in seconds and `size` in bytes. The verdict is about this one run. A mistake, or a failure
+    of the model, raises a `PrecedeError`.
+    """
+    options = build_options(LiveRunOptions, locals() | {"model": name_models([model])[0]})
+    with library_call():
+        result = run_live(options)
+        save_trace(result.trace, trace)
+    if result.run.stopped == "interrupted":
+        raise KeyboardInterrupt
+    return result

@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.errors import UsageError
-from precede.checker.support.files import require_writable
+from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.hooks import page_renderers
 from precede.checker.support.options import (
     Duration,
     Integer,
@@ -152,7 +153,7 @@ class AuditOptions(SparkOptions):
     frame: SparkFrame | None = None
     """The Spark DataFrame to audit. The only log is then a sample of its rows."""
     json: str | Path | None = None
-    """The caller writes this file and `html`; neither may be one of the logs."""
+    """The caller writes this file. Neither it nor `html` may be one of the logs."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -322,7 +323,10 @@ def run_audit(
             algorithm, MAX_TRACES if options.html else runs, options.spark, options.format_command(), options.frame,
         )  # fmt: skip
         audited = run_audit(request, text_callback(progress))
-    return AuditResult(audited.exit_code, audited, verbose=options.verbose)
+    result = AuditResult(audited.exit_code, audited, verbose=options.verbose)
+    if options.html:
+        write_text(Path(options.html), page_renderers[-1](result))
+    return result
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
@@ -376,6 +380,7 @@ def audit(
     parse_limit: float = AuditOptions.parse_limit,
     together: str | None = None,
     diagrams: int = AuditOptions.diagrams,
+    html: str | Path | None = None,
     master: str | None = None,
     memory: int = SparkOptions.memory,
     spark: SparkSession | None = None,

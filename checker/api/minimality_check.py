@@ -1,24 +1,31 @@
-"""The job of `precede minimal`: `MinimalityOptions` and the dispatcher `run_minimality_check`."""
+"""The job of `precede minimal`: `MinimalityOptions`, the dispatcher `run_minimality_check`, and `precede.minimal`."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import Dests
-from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import DEFAULT_PROCESSES, Problem
 from precede.checker.core.problem_options import ProblemOptions, build_problem
 from precede.checker.support.options import (
     SEED,
     Integer,
+    build_options,
     option,
     option_like,
     refuse_options,
     validate,
 )
 from precede.checker.support.progress import STARTING, ProgressLine, text_callback
+from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.models import Model
+from .jobs import library_call
 from .limit_options import LimitOptions
+
+if TYPE_CHECKING:
+    from precede.checker.prover.minimality_result import MinimalityResult
 
 SUPPORTED_DESTS = ("unicast", "multicast", "broadcast")
 
@@ -59,7 +66,7 @@ class MinimalityOptions:
         )  # fmt: skip
 
 
-def run_minimality_check(options: MinimalityOptions, progress: ProgressLine | None = None) -> JobResult:
+def run_minimality_check(options: MinimalityOptions, progress: ProgressLine | None = None) -> MinimalityResult:
     """Check that a model stores only the dependencies that causal order needs. Raises a PrecedeError for a mistake."""
     from precede.checker.prover.minimality import check_minimality
 
@@ -69,3 +76,29 @@ def run_minimality_check(options: MinimalityOptions, progress: ProgressLine | No
         problem.calls, problem.bounds, more=options.more, sample=options.sample, seed=options.seed,
         time_limit=options.time_limit, on_progress=progress or (lambda counts: None), on_text=show,
     )  # fmt: skip
+
+
+def minimal(
+    model: str | type[Model] | Model = MinimalityOptions.model,
+    *,
+    processes: int = MinimalityOptions.processes,
+    sends: int = MinimalityOptions.sends,
+    dests: Dests | None = None,
+    set: Mapping[str, Any] | Iterable[str] | str = (),
+    reading: Iterable[str] | str = (),
+    more: int = MinimalityOptions.more,
+    sample: int | None = None,
+    seed: int = MinimalityOptions.seed,
+    time_limit: float | None = None,
+) -> MinimalityResult:
+    """Check whether a model keeps exactly the facts that causal order needs, in every state and copy within a bound.
+
+    The options are those of `precede minimal`, with `time_limit` in seconds. A mistake raises a `PrecedeError`.
+    """
+    options = build_options(MinimalityOptions, locals())
+    from precede.checker.prover.solver_lock import exclusive_solver
+
+    with library_call(), exclusive_solver():
+        result = run_minimality_check(options)
+    raise_if_interrupted(result.stopped)
+    return result

@@ -539,8 +539,8 @@ def check(
     `model` is a built-in name, "path/to/file.py:Class", a class or an instance. `program` takes its place: the command
     that starts a program, as one string or as a list of words. The options are those of `precede check`, with the same
     names and defaults; `set` may be a mapping such as {"K": 5}, `property` one function or several, and `memory_limit`
-    is in bytes. `trace` names a file for the shortest counterexample. A mistake raises a subclass of
-    `precede.checker.support.errors.PrecedeError`, with the command's one-line message.
+    is in bytes. `trace` names a file for the shortest counterexample. A mistake raises a
+    `PrecedeError`, with the command's one-line message.
 
     `sends="auto"` checks 1, 2, ... sends until a violation or a limit (by default 60 seconds), and answers for the last
     bound that it finished. If a limit stops any other check, `completed` has the largest bound that was finished.

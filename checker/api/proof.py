@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import DESTS, Channel, Dests
 from precede.checker.core.problem_options import ProblemOptions, Property, build_problem
+from precede.checker.support.errors import UsageError
 from precede.checker.support.options import (
     Integer,
     Section,
@@ -166,8 +167,10 @@ def prove(
     prove`, with the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
     file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.
     With `crash=1` (or True), the theorem covers any number of crashes; `partial_sends` lets them cut a send short.
-    A mistake raises a subclass of `precede.checker.support.errors.PrecedeError`.
+    A mistake raises a `PrecedeError`.
     """
+    if isinstance(model, str) and model.upper().startswith("C-") and ":" not in model:
+        raise UsageError(f"{model} is a claim of a paper, and no model: call prove_claims({model!r})")
     crash = int(crash) if isinstance(crash, bool) else crash
     options = build_options(ProveOptions, locals())
     outcome = run_proof(options)

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, fields, replace
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from precede.checker.core.bounds import MAX_FAULTS, MAX_SENDS, ReplicaBounds
-from precede.checker.core.job_result import JobResult
 from precede.checker.core.limits import Limits
 from precede.checker.core.problem import DEFAULT_PROCESSES, SearchOptions
 from precede.checker.core.problem_options import Property
@@ -27,6 +26,9 @@ from precede.checker.search.replicas.strategies import check_all_runs, check_ran
 from precede.checker.support.errors import UsageError
 from precede.checker.support.options import flag_of, refuse_options
 from precede.checker.support.progress import STARTING, ProgressLine, format_progress, text_callback
+
+if TYPE_CHECKING:
+    from precede.checker.analyses.replica_assumptions import ReplicaAssumptions
 
 SAMPLED_OPERATIONS = 30
 """The most operations of a random run, unless --sends gives a number."""
@@ -131,7 +133,7 @@ def run_replica_check(options: ReplicaOptions, progress: ProgressLine | None = N
     return replace(outcome, verbose=options.verbose)
 
 
-def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | None = None) -> JobResult:
+def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | None = None) -> ReplicaAssumptions:
     """Find out which channels and faults a replica tolerates. Raises a PrecedeError for a mistake."""
     from precede.checker.analyses.replica_assumptions import find_replica_assumptions
 

@@ -106,7 +106,9 @@ class Checked(str):
     @classmethod
     def from_report(cls, report: JobResult) -> Self:
         """Return the result for a report. A report that wraps the engine's own result has it as `result`."""
-        return cls.of(report.lines(), getattr(report, "result", report), report.as_json(), report.trace)
+        checked = cls.of(report.lines(), getattr(report, "result", report), report.as_json(), report.trace)
+        checked.exit_code = report.exit_code
+        return checked
 
     def lines(self) -> list[str]:
         """Return the lines of the text."""
@@ -157,5 +159,5 @@ class Checked(str):
     def __repr__(self) -> str:
         return str(self)
 
-    def _repr_html_(self) -> str | None:
-        return html_renderers[-1](self) if isinstance(self.result, Result) or self.trace else None
+    def _repr_html_(self) -> str:
+        return html_renderers[-1](self)

@@ -1,28 +1,39 @@
-"""The job of `precede trace shrink`: `ShrinkOptions` and the dispatcher `run_shrink`."""
+"""The job of `precede trace shrink`: `ShrinkOptions`, the dispatcher `run_shrink`, and `precede.shrink`."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from precede.checker.core.job_result import JobResult
 from precede.checker.programs import Program
 from precede.checker.support.options import (
     Duration,
+    build_options,
     option,
     option_like,
     refuse_options,
     validate,
 )
 from precede.checker.support.progress import ProgressLine, text_callback
+from precede.checker.support.stop_reason import raise_if_interrupted
+from .jobs import library_call
 from .limit_options import LimitOptions
+from .results import save_trace
+from .trace_replay import load_trace, open_subject
+
+if TYPE_CHECKING:
+    from precede.checker.core.trace import Trace
+    from precede.checker.search.directed.minimization import ShrinkResult
+    from precede.models import Model
 
 
 @dataclass(frozen=True, kw_only=True)
 class ShrinkOptions:
     """The options of `precede trace shrink`, with limits in seconds. Raises UsageError for a value out of range."""
 
-    file: Path
+    file: str | Path | Trace
     model: str | Program | None = None
     property: str | None = option(
         None,
@@ -41,16 +52,40 @@ class ShrinkOptions:
             refuse_options(self, ["explore_limit"], "is for the exploration of smaller bounds, which --local omits")
 
 
-def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> JobResult:
+def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> ShrinkResult:
     """Find a smaller run that violates the same property as the trace. Raises a PrecedeError for a mistake."""
-    from precede.checker.core.trace import read_trace
     from precede.checker.core.trace.replay import load_trace_model
     from precede.checker.search.directed.minimization import select_violated_property, shrink_trace
 
-    trace = read_trace(options.file)
+    trace = load_trace(options.file)
     loaded = load_trace_model(trace, options.model)
     return shrink_trace(
         loaded, trace, select_violated_property(trace, loaded, options.property),
         explore_seconds=None if options.local else options.explore_limit, seconds=options.time_limit,
         on_text=text_callback(progress), on_progress=progress,
     )  # fmt: skip
+
+
+def shrink(
+    file: str | Path | Trace,
+    *,
+    output: str | Path | None = None,
+    model: str | type[Model] | Model | None = None,
+    program: str | Path | Sequence[str | Path] | None = None,
+    answer_limit: float | None = None,
+    property: str | None = None,
+    explore_limit: float = ShrinkOptions.explore_limit,
+    local: bool = False,
+    time_limit: float | None = None,
+) -> ShrinkResult:
+    """Make a violating run smaller, and keep it violating the same property. The result's `trace` is the smaller run.
+
+    `file` is a trace or its file; `model` and `program` are as in `replay`. The options are those of `precede trace
+    shrink`, with the limits in seconds. A mistake raises a `PrecedeError`.
+    """
+    arguments = dict(locals())
+    with library_call(), open_subject(model, program=program, answer_limit=answer_limit) as subject:
+        result = run_shrink(build_options(ShrinkOptions, arguments | {"model": subject}))
+        save_trace(result.trace, output)
+    raise_if_interrupted(result.stopped)
+    return result

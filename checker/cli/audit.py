@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from typing import Any
 
 import click
 
 from precede.checker.api.log_audit import LOG_FORMATS, AuditOptions, run_audit
-from precede.checker.support.files import write_text
 from precede.checker.support.progress import ProgressLine
 from .declared_options import declared_option, declared_options
 from .options import ascii_option, console_for, json_option, probe_targets
@@ -79,10 +77,6 @@ def audit(json_target: str | None, **values: Any) -> int:
     probe_targets(json_target)
     with ProgressLine() as progress:
         result = run_audit(options, progress)
-    if options.html and result.details:
-        from precede.checker.output.viewer.audit_report import render_audit_page
-
-        write_text(Path(options.html), render_audit_page(result.details))
     report(result, None, json_target)
     for written, message in ((options.out, "kept in"), (options.html, "page written to")):
         if written:

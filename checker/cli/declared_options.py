@@ -30,7 +30,10 @@ from . import completion
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
-COMPLETIONS = {"readings": completion.readings, "properties": completion.properties}
+COMPLETIONS = {
+    **dict.fromkeys(("readings", "readings_a", "readings_b"), completion.readings),
+    "properties": completion.properties,
+}
 SHORT_FLAGS = {"verbose": ["-v"]}
 
 

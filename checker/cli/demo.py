@@ -6,7 +6,8 @@ from pathlib import Path
 
 import click
 
-from .options import console_for, json_option, probe_folder, probe_targets, write_json
+from precede.checker.api.output_files import probe_folder
+from .options import console_for, json_option, probe_targets, write_json
 
 
 @click.command()

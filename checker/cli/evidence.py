@@ -12,6 +12,7 @@ from pathlib import Path
 
 import click
 
+from precede.checker.api.comparison import CompareOptions
 from precede.checker.api.minimality_check import MinimalityOptions
 from precede.checker.api.model_check import CheckOptions
 from precede.checker.api.proof import ProveOptions
@@ -31,7 +32,7 @@ from precede.checker.papers.rows import Evidence, RegistryRow
 from precede.checker.papers.tasks import Task
 from precede.checker.support.errors import ConfigurationError, PrecedeError
 from .check import ALIASES, parse_check
-from .compare import build_comparison_problem, compare
+from .compare import compare
 from .minimal import minimal
 from .options import parse_values
 from .prove import prove
@@ -79,7 +80,7 @@ def _build_behaviour(evidence: Evidence) -> Task:
 
 
 def _build_compare(evidence: Evidence) -> Task:
-    return CompareTask(*build_comparison_problem(**parse_values(compare, evidence.arguments)))
+    return CompareTask(*CompareOptions(**parse_values(compare, evidence.arguments)).build_problem())
 
 
 def _build_prove(evidence: Evidence) -> Task:

@@ -13,7 +13,7 @@ import click
 from precede.checker.api.limit_options import LimitOptions
 from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem
 from precede.checker.core.problem_options import ProblemOptions, build_problem
-from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import Section
 from . import completion
@@ -118,15 +118,6 @@ def write_output(target: str, text: str) -> None:
         click.echo(text, nl=False)
     else:
         write_text(Path(target), text)
-
-
-def probe_folder(folder: Path | None, flag: str, *names: str) -> None:
-    """Raise EnvironmentProblem unless files with these names can be written in the `folder` of an option, if given."""
-    if folder is not None:
-        if not folder.is_dir():
-            raise EnvironmentProblem(f"{flag} {folder}: there is no such folder")
-        for name in names:
-            require_writable(folder / name, flag)
 
 
 def console_for(json_target: str | None) -> Console:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -61,15 +60,12 @@ def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
         callback = command.callback
 
         def run_with_program(model: str | None, **values: Any) -> Any:
-            from precede.checker.core.external import BATCH_RULES
-            from precede.checker.programs.model import build_program
+            from precede.checker.api.trace_replay import open_subject
 
-            program = build_program(**{name: values.pop(name) for name in ("program", *more, "answer_limit")})
-            if program is not None:  # a single run cannot begin again when it meets a batch
-                program.answers.batches = BATCH_RULES[-1]
             assert callback is not None
-            with program or nullcontext():
-                return callback(model=program or model, **values)
+            program = {name: values.pop(name) for name in ("program", *more, "answer_limit")}
+            with open_subject(model, **program) as subject:
+                return callback(model=subject, **values)
 
         command.callback = run_with_program
         return program_options(*more)(command)

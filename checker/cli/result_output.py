@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from typing import TypeVar
 
 from precede.checker.api.results import save_other_traces, save_trace
 from precede.checker.core.job_result import JobResult
@@ -13,21 +14,33 @@ from precede.checker.support.progress import ProgressLine
 from .options import console_for, probe_targets, write_json
 from .page_opening import is_open_requested, open_run, page_command
 
+Outcome = TypeVar("Outcome", bound=JobResult)
+
 
 def run_and_report(
     dispatcher: Callable[[Options, ProgressLine], JobResult], options: Options, trace_target: str | None,
     json_target: str | None,
 ) -> int:  # fmt: skip
-    """Check that the output files can be written, run a job with a progress line, and `report` its result."""
+    """Do `run_job`, and `report` its result."""
+    return report(run_job(dispatcher, options, trace_target, json_target), trace_target, json_target)
+
+
+def run_job(
+    dispatcher: Callable[[Options, ProgressLine], Outcome], options: Options, trace_target: str | None,
+    json_target: str | None,
+) -> Outcome:  # fmt: skip
+    """Check that the output files can be written, and run a job with a progress line.
+
+    If the job fails, first `report` what the error has, such as the run to an exception of the model.
+    """
     probe_targets(json_target, trace_target)
     try:
         with ProgressLine() as progress:
-            result = dispatcher(options, progress)
+            return dispatcher(options, progress)
     except PrecedeError as error:
         if error.report is not None:
             report(error.report, trace_target, json_target)
         raise
-    return report(result, trace_target, json_target)
 
 
 def report(result: JobResult, trace_target: str | None, json_target: str | None) -> int:

@@ -7,29 +7,21 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, get_args
+from typing import Any
 
 import click
 
-from precede.checker.api.jobs import SparkOptions
-from precede.checker.api.simulation import (
-    Load,
-    SimulateOptions,
-    run_simulation,
-)
-from precede.checker.spark.storage import StoragePath, parse_storage_path
+from precede.checker.api.cost_comparison import CostOptions, plan_cost_comparison
+from precede.checker.api.paper_study import StudyOptions, run_study, study_claims
+from precede.checker.api.simulation import SimulateOptions, run_simulation
+from precede.checker.spark.storage import parse_storage_path
 from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.progress import ProgressLine
 from . import completion
-from .declared_options import apply_options, declared_options
+from .declared_options import apply_options, declared_option, declared_options
 from .options import STDOUT, json_option, model_argument, probe_targets, write_json
 from .programs import program_options
 from .result_output import report
-
-if TYPE_CHECKING:
-    from precede.checker.simulation.study.studies import StudySettings
 
 STUDIES = {
     "jang": "Repeat the study of Jang et al., Section 6.2: RST, PRS and Jang, Figures 2 and 3, and its claims.",
@@ -50,61 +42,33 @@ def study() -> None:
     """
 
 
-BASE_ONLY = click.option("--base-only", is_flag=True, help="Simulate only the paper's loads, without our variations.")
 JANG_FULL_HELP = "Use the paper's size: scale 1, five seeds. Our variations run at scale 0.05 with three seeds."
-OTHER_FULL_HELP = "As large as this study gets: scale 0.05, five seeds."
 
 
 def _build_study_command(name: str) -> click.Command:
     """Build the subcommand that runs the study `name`."""
 
-    def run(
-        out: str, full: bool, scale: float | None, seeds: int | None, master: str | None, memory: int,
-        base_only: bool = False,
-    ) -> int:  # fmt: skip
-        from precede.checker.simulation.study.studies import DEFAULT_SCALE, StudySettings
+    def run(**values: Any) -> int:
+        return _run_study(StudyOptions(name=name, **values))
 
-        if full and scale is not None:
-            raise UsageError("--full and --scale exclude each other: full is scale 1")
-        size = 1.0 if full else DEFAULT_SCALE if scale is None else scale
-        runs = (5 if full else 3) if seeds is None else seeds
-        return _run_study(parse_storage_path(out, "--out"), StudySettings(name, size, runs, base_only), master, memory)
-
-    options = (
-        click.option("--out", required=True, metavar="DIR", help="The folder for the results: a path or an hdfs: URI."),
-        click.option("--full", is_flag=True, help=JANG_FULL_HELP if name == "jang" else OTHER_FULL_HELP),
-        click.option("--scale", type=float, metavar="F", help="The share of the paper's size.  [default: 0.02]"),
-        click.option("--seeds", type=int, metavar="N", help="Runs of each point.  [default: 3, with --full 5]"),
-        declared_options(SparkOptions),
-        *([BASE_ONLY] if name == "jang" else []),
+    options = apply_options(
+        declared_option(StudyOptions, "out"),
+        declared_option(StudyOptions, "full", **({"help": JANG_FULL_HELP} if name == "jang" else {})),
+        declared_options(StudyOptions, without=("out", "full") if name == "jang" else ("out", "full", "base_only")),
     )
-    return click.command(name, help=STUDIES[name])(apply_options(*options)(run))
+    return click.command(name, help=STUDIES[name])(options(run))
 
 
 for _name in STUDIES:
     study.add_command(_build_study_command(_name))
 
 
-def _run_study(out: StoragePath, settings: StudySettings, master: str | None, memory: int) -> int:
+def _run_study(options: StudyOptions) -> int:
     """Run the missing points of a study, then print its results and draw its figures."""
-    from precede.checker.simulation.study.job import run_points
-    from precede.checker.simulation.study.report import StudyReport
-    from precede.checker.simulation.study.study_folder import open_study
-    from precede.checker.spark.session import check_options
-
-    check_options(master, memory)
-    points = open_study(out, settings)
-    for limit in settings.limits():
-        click.echo(limit)
     with LoggedProgress() as progress:
-        progress.update(f"{len(points)} points; starting Spark")
-
-        def show_progress(done: int, all_points: int, seconds: float) -> None:
-            progress.update(f"{done} of {all_points} points finished, {seconds:.0f} s")
-
-        ran = run_points(points, out, master, memory, show_progress)
-    click.echo(f"{len(points)} points, {ran} of them run now, {len(points) - ran} kept from before: {out}/points")
-    results = StudyReport(out, settings.base_only)
+        results, points, ran = run_study(options, progress, click.echo)
+    out = results.folder
+    click.echo(f"{points} points, {ran} of them run now, {points - ran} kept from before: {out}/points")
     report(results, None, None)
     if len(results.rows):
         with ProgressLine() as progress:
@@ -122,10 +86,8 @@ def claims(directory: str, json_target: str | None) -> int:
 
     Exit code 3: points are missing.
     """
-    from precede.checker.simulation.study.report import StudyReport
-
     probe_targets(json_target)
-    return report(StudyReport(parse_storage_path(directory, "DIR")), None, json_target)
+    return report(study_claims(directory), None, json_target)
 
 
 @study.command()
@@ -208,8 +170,6 @@ def simulate(json_target: str | None, **values: Any) -> int:
     return result.exit_code
 
 
-MAX_VALUES = 12
-"""The most values in a list option of `study compare`."""
 MAX_PAUSE = 30
 """Seconds between two lines of progress in a file or pipe. The first lines come more often."""
 
@@ -230,26 +190,9 @@ class LoggedProgress(ProgressLine):
 
 @study.command()
 @click.argument("names", metavar="MODEL...", nargs=-1, required=True, shell_complete=completion.models)
-@click.option("--processes", default="5,10,20", show_default=True, metavar="N,N...", help="Numbers of processes.")
-@click.option("--delay", default="0.1", show_default=True, metavar="S,S...", help="Mean delays, in seconds.")
-@click.option("--seeds", type=click.IntRange(1, 100), default=3, show_default=True, metavar="N",
-              help="Runs of each model under each load.")  # fmt: skip
-@click.option("--out", default="comparison", show_default=True, metavar="DIR", help="Where figure and table go.")
-@click.option("--header", type=click.IntRange(0, 2**16), default=0, show_default=True, metavar="BYTES",
-              help="Added for every packet; IPv4 and UDP take 28.")  # fmt: skip
-@click.option("--load", type=click.Choice(get_args(Load)), help="[default: unicast, or broadcast if a model needs it]")
-@click.option("--channel", type=click.Choice(["unordered", "fifo"]), help="[default: fifo only if a model needs it]")
-@click.option("--warmup", type=int, metavar="C",
-              help="Copies per process before the measurement.  [default: 30, and those of 15 delays]")  # fmt: skip
-@click.option("--measured", type=int, metavar="C", help="Measured copies per process.  [default: 3,000 or more in all]")
-@declared_options(SimulateOptions, "interval", "interval_shape", "delay_shape", "destinations", "dependence")
-@click.option("--engine", type=click.Choice(["auto", "model"]), default="auto", show_default=True,
-              help="model: run the Python model even where a compiled form exists.")  # fmt: skip
-@click.option("--verbose", is_flag=True, help="Also print the 99th percentile of latency, and processor time per copy.")
+@declared_options(CostOptions)
 @json_option
-def compare(
-    names: tuple[str, ...], processes: str, delay: str, out: str, json_target: str | None, **options: Any
-) -> int:
+def compare(json_target: str | None, **values: Any) -> int:
     """Compare the bytes, latency and memory of models, also your own.
 
     A MODEL is built-in or path.py:Class. Readings and parameters follow it after plus signs, as in sa+K=20 or
@@ -257,15 +200,8 @@ def compare(
 
     Exit code 12: a model delivered too early or twice; 11: it never delivered a message; 3: the comparison was stopped.
     """
-    from precede.checker.simulation.compare.report import LoadComparison, prepare_folder
-
-    sizes = _parse_numbers("--processes", processes, int, "10,50")
-    delays = _parse_numbers("--delay", delay, float, "0.1,1")
-    comparison = LoadComparison(names, sizes, delays, **options)
-    folder = parse_storage_path(out, "--out")
-    if not isinstance(folder, Path):
-        raise UsageError(f"--out {out}: `study compare` runs without Spark; name a local folder")
-    prepare_folder(folder)
+    options = CostOptions(**values)
+    comparison, folder = plan_cost_comparison(options), options.locate_folder()
     probe_targets(json_target)
     with LoggedProgress() as progress:
         comparison.run(folder, progress.update)
@@ -273,13 +209,3 @@ def compare(
         return report(comparison, None, json_target)
     finally:
         click.echo(f"written: {', '.join(map(str, comparison.write_files(folder)))}", err=json_target == STDOUT)
-
-
-def _parse_numbers(option: str, text: str, parse: Callable[[str], Any], example: str) -> list[Any]:
-    try:
-        values = sorted({parse(word) for word in text.split(",")})
-    except ValueError:
-        raise UsageError(f"{option} {text!r}: write numbers with commas between them, such as {example}") from None
-    if len(values) > MAX_VALUES:
-        raise UsageError(f"{option}: give at most {MAX_VALUES} values")
-    return values

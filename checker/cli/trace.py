@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from precede.checker.api.output_files import probe_page
 from precede.checker.api.shrinking import ShrinkOptions, run_shrink
 from precede.checker.api.tlc_check import SpecOptions
-from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.api.trace_replay import run_replay, run_validation
+from precede.checker.core.loading import load_model
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.trace.values import printable
 from precede.checker.programs import Program
@@ -31,12 +33,11 @@ from .options import (
     time_limit_option,
     trace_file,
     variant_options,
-    write_json,
     write_output,
 )
 from .page_opening import open_page, write_temporary_page
 from .programs import inputs, takes_program
-from .result_output import run_and_report
+from .result_output import report, run_and_report
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
@@ -146,20 +147,7 @@ def replay(file: Path, model: str | Program | None, json_target: str | None) -> 
     program --program.
     """
     probe_targets(json_target)
-    from precede.checker.core.trace import read_trace
-    from precede.checker.core.trace.replay import replay
-
-    trace = read_trace(file)
-    if trace.is_of_replicas:
-        from precede.checker.api.replica_check import replay_replica_trace
-
-        outcome = replay_replica_trace(trace, model)
-    else:
-        outcome = replay(trace, model)
-    write_json(json_target, outcome.as_json())
-    if json_target != STDOUT:
-        click.echo(outcome.explanation)
-    return outcome.exit_code
+    return report(run_replay(file, model), None, json_target)
 
 
 @trace.command()
@@ -172,24 +160,9 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
     The trace is executed again; if the current model behaves differently, precede reports that and does not start TLC.
     """
     probe_targets(json_target)
-    from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.core.trace import read_trace
-    from precede.checker.core.trace.replay import load_trace_model, replay
-    from precede.checker.tlc import require_specification
-    from precede.checker.tlc.cross_check.trace_validation import validate_trace
-
-    trace = read_trace(file)
-    require_specification(trace.model, (), trace.scenario)
-    outcome = replay(trace)
-    if not outcome.same:
-        raise UsageError(f"{file} is not a run of the current model: {outcome.explanation}")
-    calls = ModelCalls(load_trace_model(trace), trace.bounds)
     with ProgressLine() as progress:
-        found = validate_trace(calls, trace.bounds, trace.schedule, time_limit=time_limit, on_progress=progress)
-    write_json(json_target, found.as_json())
-    if json_target != STDOUT:
-        click.echo(found.explanation)
-    return found.exit_code
+        result = run_validation(file, time_limit, progress)
+    return report(result, None, json_target)
 
 
 @takes_program()
@@ -444,22 +417,6 @@ def examples(output: Path, opens: bool) -> None:
 trace.add_command(inputs)
 for command in trace.commands.values():  # click would cut each summary off at the end of the line
     command.short_help = command.get_short_help_str(limit=200)
-
-
-def write_comparison(file: Path, joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation: str) -> None:
-    """Write the page of a run of `precede compare`, whose last step shows the difference in `explanation`."""
-    from precede.checker.output.viewer import render_page
-    from precede.checker.output.viewer.comparison import build_comparison
-
-    document = build_comparison(joint, models, explanation)
-    write_text(file, render_page([document], document["called"]))
-
-
-def probe_page(file: str, option: str) -> None:
-    """Raise a PrecedeError before a long run if the file has no HTML suffix or cannot be written."""
-    if Path(file).suffix.lower() not in ("", ".html", ".htm") or file == STDOUT:
-        raise UsageError(f"{option} {file}: the page is HTML; name a file that ends in .html")
-    require_writable(Path(file), option)
 
 
 def make_folder(output: Path) -> None:

@@ -6,11 +6,13 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
-from precede.checker.support.errors import HOLDS
+from precede.checker.support.errors import HOLDS, INCOMPLETE
+from precede.checker.support.hooks import html_renderers
+from precede.checker.support.verdicts import Verdict
 
 
 class JobResult(ABC):
-    """The outcome of a job, in the forms that a command writes: text, JSON, a trace and an exit code.
+    """The outcome of a job: its `verdict`, `exit_code`, `json`, text, and display in a notebook.
 
     The functions of `support.verdicts` give the verdict and the exit code, so that all jobs agree on their precedence.
     """
@@ -34,5 +36,22 @@ class JobResult(ABC):
         """The exit code of the command."""
         return HOLDS
 
-    def __repr__(self) -> str:
+    @property
+    def verdict(self) -> str:
+        """`violated` or `incomplete` as the exit code says; else `not applicable`, since the job only measures."""
+        # A job that checks something overrides this: "holds" needs evidence, and exit code 0 is none.
+        return {HOLDS: Verdict.NOT_APPLICABLE, INCOMPLETE: Verdict.INCOMPLETE}.get(self.exit_code, Verdict.VIOLATED)
+
+    @property
+    def json(self) -> dict[str, Any]:
+        """The document of `--json`."""
+        return self.as_json()
+
+    def __str__(self) -> str:
         return "\n".join(map(str, self.lines()))
+
+    def __repr__(self) -> str:
+        return str(self)
+
+    def _repr_html_(self) -> str:
+        return html_renderers[-1](self)

@@ -5,85 +5,163 @@
     result = check("ks", sends=3)
     assert result.holds, result
 
-`prove("ks")` asks the same for any number of processes. `tlc`, `audit`, `simulate`, `explore` and `query` are the
-other commands as functions. `precede.models` has what a model of your own is made of.
+`prove("ks")` asks the same for any number of processes. `run`, `audit`, `tlc` and the other commands are functions too.
+Each result has `verdict`, `exit_code` and `json`, and each error is a `PrecedeError`. `precede.models` has what a model
+of your own is made of.
 """
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.support.compat import AliasFinder
-from precede.checker.support.hooks import html_renderers
+from precede.checker.support.hooks import evidence_parsers, html_renderers, page_renderers, problem_parsers
 from precede.checker.support.version import VERSION as __version__
 
 if TYPE_CHECKING:
+    from precede.checker.analyses.ablation import AblationReport
+    from precede.checker.analyses.comparison import ComparisonReport
     from precede.checker.analyses.cross_check import CrossCheck
+    from precede.checker.analyses.replica_assumptions import ReplicaAssumptions
+    from precede.checker.api.ablation import ablate
+    from precede.checker.api.assumption_table import AssumptionsReport, assumptions
+    from precede.checker.api.claim_proofs import prove_claims
+    from precede.checker.api.comparison import compare
+    from precede.checker.api.cost_comparison import study_compare
     from precede.checker.api.exploration import explore
+    from precede.checker.api.live_run import LiveRunResult, run
     from precede.checker.api.log_audit import audit
+    from precede.checker.api.minimality_check import minimal
     from precede.checker.api.model_check import check
+    from precede.checker.api.paper_study import study, study_claims
     from precede.checker.api.proof import Theorem, prove
     from precede.checker.api.results import Checked
+    from precede.checker.api.shrinking import shrink
     from precede.checker.api.simulation import simulate
     from precede.checker.api.sql_query import query
     from precede.checker.api.tlc_check import tlc
+    from precede.checker.api.trace_replay import replay, validate
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.core.bounds import Bounds
+    from precede.checker.core.job_result import JobResult
     from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace.replay import ReplayResult
+    from precede.checker.papers.claim_check import ClaimsReport, claims
+    from precede.checker.prover.claim_proofs import ClaimProofs
+    from precede.checker.prover.minimality_result import MinimalityResult
+    from precede.checker.search.directed.minimization import ShrinkResult
+    from precede.checker.simulation.compare.report import LoadComparison
     from precede.checker.simulation.local_runs import SimulationResult
+    from precede.checker.simulation.study.report import StudyReport
     from precede.checker.spark.explore.queries import QueryResult
     from precede.checker.support.stop_reason import StopReason
+    from precede.checker.tlc.cross_check.trace_validation import ValidationResult
     from precede.checker.tlc.specs.spec_result import SpecResult
     from precede.checker.tlc.traces.tla_trace import TlaTrace, read_tla_trace
     from precede.models.errors import PrecedeError
 
 __all__ = [
+    "AblationReport",
+    "AssumptionsReport",
     "AuditResult",
     "Bounds",
     "Checked",
+    "ClaimProofs",
+    "ClaimsReport",
+    "ComparisonReport",
     "CrossCheck",
+    "JobResult",
+    "LiveRunResult",
+    "LoadComparison",
+    "MinimalityResult",
     "PrecedeError",
     "QueryResult",
+    "ReplayResult",
+    "ReplicaAssumptions",
+    "ShrinkResult",
     "SimulationResult",
     "SpecResult",
     "StopReason",
+    "StudyReport",
     "Theorem",
     "TlaTrace",
+    "ValidationResult",
     "__version__",
+    "ablate",
+    "assumptions",
     "audit",
     "check",
+    "claims",
+    "compare",
     "explore",
+    "minimal",
     "prove",
+    "prove_claims",
     "query",
     "read_tla_trace",
     "read_trace",
+    "replay",
+    "run",
+    "shrink",
     "simulate",
+    "study",
+    "study_claims",
+    "study_compare",
     "tlc",
+    "validate",
 ]
 
 _MODULES = {
+    "AblationReport": "analyses.ablation",
+    "AssumptionsReport": "api.assumption_table",
     "AuditResult": "audit.output.report",
     "Bounds": "core.bounds",
     "Checked": "api.results",
+    "ClaimProofs": "prover.claim_proofs",
+    "ClaimsReport": "papers.claim_check",
+    "ComparisonReport": "analyses.comparison",
     "CrossCheck": "analyses.cross_check",
+    "JobResult": "core.job_result",
+    "LiveRunResult": "api.live_run",
+    "LoadComparison": "simulation.compare.report",
+    "MinimalityResult": "prover.minimality_result",
     "PrecedeError": "support.errors",
     "QueryResult": "spark.explore.queries",
+    "ReplayResult": "core.trace.replay",
+    "ReplicaAssumptions": "analyses.replica_assumptions",
+    "ShrinkResult": "search.directed.minimization",
     "SimulationResult": "simulation.local_runs",
-    "SpecResult": "tlc.spec_result",
+    "SpecResult": "tlc.specs.spec_result",
     "StopReason": "support.stop_reason",
+    "StudyReport": "simulation.study.report",
     "Theorem": "api.proof",
-    "TlaTrace": "tlc.tla_trace",
+    "TlaTrace": "tlc.traces.tla_trace",
+    "ValidationResult": "tlc.cross_check.trace_validation",
+    "ablate": "api.ablation",
+    "assumptions": "api.assumption_table",
     "audit": "api.log_audit",
     "check": "api.model_check",
+    "claims": "papers.claim_check",
+    "compare": "api.comparison",
     "explore": "api.exploration",
+    "minimal": "api.minimality_check",
     "prove": "api.proof",
+    "prove_claims": "api.claim_proofs",
     "query": "api.sql_query",
-    "read_tla_trace": "tlc.tla_trace",
+    "read_tla_trace": "tlc.traces.tla_trace",
     "read_trace": "core.trace",
+    "replay": "api.trace_replay",
+    "run": "api.live_run",
+    "shrink": "api.shrinking",
     "simulate": "api.simulation",
+    "study": "api.paper_study",
+    "study_claims": "api.paper_study",
+    "study_compare": "api.cost_comparison",
     "tlc": "api.tlc_check",
+    "validate": "api.trace_replay",
 }
 
 
@@ -109,6 +187,24 @@ def _render_html(value: Any) -> str:
     return render_in_notebook(value)
 
 
+def _render_page(result: Any) -> str:
+    from precede.checker.output.viewer.result_pages import render_result_page
+
+    return render_result_page(result)
+
+
+def _parse_problem(arguments: Sequence[str]) -> Any:
+    from precede.checker.cli.check import parse_check
+
+    return parse_check(arguments).build_problem()
+
+
+def _parse_evidence(row: Any, evidence: Any) -> Any:
+    from precede.checker.cli.evidence import build_task
+
+    return build_task(row, evidence)
+
+
 def _let_signals_cancel_proofs() -> None:
     """Connect the solver of the proofs, which cannot import the checker, to the checker's handling of signals."""
     from precede.checker.support.signals import cancel_on_signal, defer_interrupts, deliver_interrupts
@@ -119,4 +215,7 @@ def _let_signals_cancel_proofs() -> None:
 
 sys.meta_path.insert(0, AliasFinder())
 html_renderers.append(_render_html)
+page_renderers.append(_render_page)
+problem_parsers.append(_parse_problem)
+evidence_parsers.append(_parse_evidence)
 _let_signals_cancel_proofs()  # after the finder, which must see all further imports

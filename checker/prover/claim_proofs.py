@@ -88,6 +88,13 @@ class ClaimProofs(JobResult):
         is_open = any(proof.verdict == Verdict.OPEN for proof in self._proofs)
         return INCOMPLETE if self._stopped or is_open else HOLDS
 
+    @property
+    def verdict(self) -> str:
+        """`open` if a claim is open or the work was stopped, else `refuted` if a claim is false, else `proved`."""
+        if self.exit_code == INCOMPLETE:
+            return Verdict.OPEN
+        return Verdict.REFUTED if any(proof.verdict == Verdict.REFUTED for proof in self._proofs) else Verdict.PROVED
+
     def lines(self) -> Iterator[str | Text]:
         """Yield the table of verdicts, the outline of each named proof, and the notes."""
         rows = [

@@ -81,7 +81,7 @@ class WrongFact:
         return f"{describe_holder(self.held.cut)} lacks the fact {fact}; then {continuation}"
 
 
-@dataclass
+@dataclass(repr=False)
 class MinimalityResult(JobResult):
     """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
 
@@ -128,6 +128,14 @@ class MinimalityResult(JobResult):
         if any(self.wrong_holders.values()) or self.not_unique or self.not_required:
             return Verdict.VIOLATED
         return Verdict.INCOMPLETE if self.why_incomplete else Verdict.HOLDS
+
+    @property
+    def holds(self) -> bool:
+        """Whether the verdict is `holds`. The result is true only then."""
+        return self.verdict == Verdict.HOLDS
+
+    def __bool__(self) -> bool:
+        return self.holds
 
     @property
     def why_incomplete(self) -> str | None:

@@ -18,6 +18,7 @@ from precede.checker.programs.model import LiveProgram, Program
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError
 from precede.checker.support.formats import SIMULATION
+from precede.checker.support.verdicts import Verdict
 from precede.models import Model
 from .outcome import COMPONENT_METRICS, COUNTS, HEADERS_NOTE, compute_run_metrics, explain_missing_evidence
 from .workload import Workload, generate_schedule
@@ -52,6 +53,11 @@ class SimulationResult(JobResult):
     def exit_code(self) -> int:
         """75 if a message was never delivered, 3 after Ctrl-C, else 0, also with early or repeated deliveries."""
         return ModelError.exit_code if self.figures["never_delivered"] else HOLDS if self.complete else INCOMPLETE
+
+    @property
+    def verdict(self) -> str:
+        """`violated` if a run went wrong, `incomplete` after Ctrl-C, and otherwise `not applicable`."""
+        return Verdict.VIOLATED if self.seeds_with_violations else super().verdict
 
     def lines(self) -> Iterator[object]:
         """Yield the table of metrics, and remarks about it."""

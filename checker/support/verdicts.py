@@ -29,6 +29,9 @@ class Verdict(StrEnum):
     """The model uses Python that the prover cannot translate."""
     ERROR = "error"
     """TLC could not evaluate an expression."""
+    AGREE = "agree"
+    """Two things that should be the same are, such as a trace and its replay. It says nothing about a property."""
+    DISAGREE = "disagree"
 
     def __repr__(self) -> str:
         """Return the string in quotes, so that a printed dict of verdicts reads like the JSON."""

@@ -67,7 +67,7 @@ def tables(tmp_path_factory):
             {"all", "scenario", "duplicate", "lose", "crash", "restart", "partial_sends"},
             set(),
         ),
-        (audit, cli.commands["audit"], {"html"}, {"spark", "on_line"}),
+        (audit, cli.commands["audit"], set(), {"spark", "on_line"}),
         (simulate, cli.commands["study"].commands["simulate"], set(), set()),
         (explore, cli.commands["explore"], set(), {"spark"}),
         (query, cli.commands["query"], {"tables"}, {"spark"}),

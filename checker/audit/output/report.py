@@ -26,6 +26,7 @@ from precede.checker.render.report import fit_lines, format_table, output_width
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.formats.audit import AUDIT
 from precede.checker.support.progress import counted
+from precede.checker.support.verdicts import Verdict
 from ..execution_audit import AuditOutcome
 from ..handlers.findings import format_finding
 from ..handlers.handler_order import OrderRules
@@ -100,6 +101,7 @@ def build_json_report(result: AuditOutcome) -> Document:
     worst = next((v for v in WORST_FIRST if result.verdicts.get(v)), "incomplete")
     return AUDIT.document(
         verdict="incomplete" if result.exit_code == INCOMPLETE else worst,
+        outcome=_find_outcome(result.exit_code),
         exit_code=result.exit_code,
         answer=format_headline(result),
         doubts=result.doubts,
@@ -117,8 +119,21 @@ def build_json_report(result: AuditOutcome) -> Document:
         taken_from_out=result.resumed,
         notes=result.notes,
         logs=result.logs,
-        executions=result.documents,
+        executions=[each | {"outcome": _find_execution_outcome(each, result)} for each in result.documents],
     )
+
+
+def _find_outcome(exit_code: int) -> Verdict:
+    return {HOLDS: Verdict.HOLDS, INCOMPLETE: Verdict.INCOMPLETE}.get(exit_code, Verdict.VIOLATED)
+
+
+def _find_execution_outcome(document: Document, result: AuditOutcome) -> Verdict:
+    """Return the verdict on one execution. A doubt about the logs may concern any of them, so then none holds."""
+    replay = document.get("model") or {"verdict": "follows"}
+    if document["verdict"] in ("none", "fifo", "race") or replay["verdict"] not in ("follows", "not judged"):
+        return Verdict.VIOLATED
+    has_evidence = document["verdict"] != "incomplete" and document["ordered_pairs"] and replay["verdict"] == "follows"
+    return Verdict.HOLDS if has_evidence and not result.doubts else Verdict.INCOMPLETE
 
 
 def sort_worst_first(result: AuditOutcome) -> list[Document]:
@@ -447,6 +462,11 @@ class AuditResult(JobResult):
     def exit_code(self) -> int:
         """12 if causal order or the model is violated, 3 if not everything could be checked, else 0."""
         return self._exit_code
+
+    @property
+    def verdict(self) -> str:
+        """`holds`, `violated` or `incomplete`. In the JSON this is the field `outcome`."""
+        return _find_outcome(self.exit_code)
 
     @property
     def holds(self) -> bool:

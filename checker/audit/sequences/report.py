@@ -375,6 +375,7 @@ class SequenceResult(AuditResult):
         examples = sorted(counts.examples, key=lambda one: (KINDS.index(one.kind), one.file, one.line))
         return SEQUENCE_AUDIT.document(
             verdict=outcome.verdict,
+            outcome=outcome.verdict,
             exit_code=self.exit_code,
             answer=outcome.format_headline(),
             doubts=outcome.list_doubts(),

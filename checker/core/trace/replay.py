@@ -9,9 +9,11 @@ from typing import Any
 
 from precede.checker.support.errors import HOLDS, VIOLATED, ConfigurationError, SpecificationError, UsageError
 from precede.checker.support.formats import REPLAY
+from precede.checker.support.verdicts import Verdict
 from precede.models.wrapped import wrapped
 from ..claims import load_claims
 from ..external import NO_FAILURE, PROGRAM_MODEL_NAME, ExternalProgram
+from ..job_result import JobResult
 from ..loading import LoadedModel, load_model
 from ..loading.digest import model_digest
 from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout_to_stderr
@@ -32,7 +34,7 @@ _BUILT_IN_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*(@[a-z-]+)?")
 
 
 @dataclass(frozen=True)
-class ReplayResult:
+class ReplayResult(JobResult):
     """The comparison of a replay with its trace.
 
     `same`: every step was enabled and gave the same packets, deliveries, waits and state. `step` is the number of the
@@ -47,7 +49,17 @@ class ReplayResult:
     difference: str | None
     violation: str
     explanation: str
-    exit_code: int
+    exit_code: int = HOLDS
+    trace = None
+
+    @property
+    def verdict(self) -> str:
+        """`agree` if the model still does what the trace says, with its violation; otherwise `disagree`."""
+        return Verdict.AGREE if self.exit_code == HOLDS else Verdict.DISAGREE
+
+    def lines(self) -> list[str]:
+        """Return the explanation."""
+        return [self.explanation]
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace replay --json`."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import html
 
 from precede.checker.api.results import Checked
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
@@ -24,18 +25,31 @@ HEIGHT = 900
 MAX_BRANCH_STATES = 300
 """The number of nearby states to precompute, kept small so that a cell renders at once."""
 _CELL = 'style="text-align:left;padding:2px 12px 2px 0"'
+_TEXT = 'style="white-space:pre;overflow-x:auto;line-height:1.25"'
 
 
-def render_in_notebook(value: Checked | Result | Trace | TlaTrace) -> str:
+def render_in_notebook(value: Checked | JobResult | Result | Trace | TlaTrace) -> str:
     """Return the HTML of a cell's value."""
     if isinstance(value, Trace | TlaTrace):
         return trace_html(value)
     if isinstance(value, Result):
         return result_html(value)
+    if isinstance(value, JobResult):
+        return report_html(value)
     if isinstance(value.result, Result):
         return result_html(value.result, value.trace)
+    if value.trace is None:
+        return report_html(value)
     verdict, _, _ = value.partition("\n\n")
-    return f"<p>{escape_html(' '.join(verdict.split()))}</p>{trace_html(value.trace) if value.trace else ''}"
+    return f"<p>{escape_html(' '.join(verdict.split()))}</p>{trace_html(value.trace)}"
+
+
+def report_html(report: Checked | JobResult) -> str:
+    """Return the verdict of a job, if it has one, the text of its command, and the viewer for its run."""
+    head = "" if report.verdict == Verdict.NOT_APPLICABLE else f"<p><b>{escape_html(report.verdict)}</b></p>"
+    text = "\n".join(escape_html(line) for line in str(report).split("\n"))
+    trace = getattr(report, "trace", None)
+    return f"{head}<pre {_TEXT}>{text}</pre>{'' if trace is None else trace_html(trace)}"
 
 
 def trace_html(trace: Trace | TlaTrace) -> str:

@@ -116,7 +116,7 @@ ORDER_NOTE = "the fewest processes count first, then the fewest sends, then the 
 """The order of runs by size, in words."""
 
 
-@dataclass
+@dataclass(repr=False)
 class ShrinkResult(JobResult):
     """A violating run after shrinking.
 

@@ -11,6 +11,7 @@ from .common import Fields, Format, nest_fields
 from .json_schema import Added
 
 AuditVerdict = Literal["synchronous", "causal", "fifo", "none", "race", "incomplete"]
+Outcome = Literal["holds", "violated", "incomplete"]
 
 _EVENT_FIELDS: Fields = {
     "process": (str, "the process"),
@@ -81,8 +82,10 @@ AUDIT = Format(
     {
         "verdict": (
             AuditVerdict,
-            "the worst of all executions: none, fifo, race, incomplete, causal, synchronous (in this order)",
+            "the worst class of all executions: none (neither causally ordered nor FIFO, so a violation), fifo, "
+            "race, incomplete, causal, synchronous (in this order)",
         ),
+        "outcome": (Added[Outcome], "holds, violated or incomplete, as the exit code says; it includes --model"),
         "exit_code": (int, "the exit code of `precede audit`"),
         "answer": (Added[str], "the first line of the report"),
         "doubts": (
@@ -90,7 +93,7 @@ AUDIT = Format(
             "why the logs were not completely checked, each with what to do; empty if they were",
         ),
         "engine": (str, '"one process", or Spark with its master'),
-        "verdicts": (dict[str, int], "how many executions have each verdict"),
+        "verdicts": (dict[str, int], "how many executions have each verdict; none: neither causal nor FIFO"),
         "executions_total": (int, "executions audited"),
         "events_total": (int, "their events"),
         "problems_total": (int, "the number of problems in all executions"),
@@ -111,7 +114,12 @@ AUDIT = Format(
         "executions[].execution": (str, "its name"),
         "executions[].verdict": (
             AuditVerdict,
-            "synchronous, causal, fifo, none (no class), race (with --key), or incomplete",
+            "the strongest class of the execution: synchronous or causal; or a violation: fifo (only that), none "
+            "(neither causally ordered nor FIFO), race (with --key); or incomplete",
+        ),
+        "executions[].outcome": (
+            Added[Outcome],
+            "holds, violated or incomplete; holds needs an ordered pair that was compared, and no `doubts`",
         ),
         "executions[].well_formed": (bool, "whether there are no problems"),
         "executions[].messages_from": (str, "ids, or vector clocks (inferred)"),
@@ -273,7 +281,8 @@ SEQUENCE_AUDIT = Format(
     "precede-sequence-audit",
     1,
     {
-        "verdict": (Literal["holds", "violated", "incomplete"], "holds, violated or incomplete"),
+        "verdict": (Outcome, "holds, violated or incomplete"),
+        "outcome": (Added[Outcome], "the same, under the name that it has in precede-audit"),
         "exit_code": (int, "the exit code of `precede audit --sequence`"),
         "answer": (str, "the first line of the report"),
         "doubts": (list[str], "why the logs were not completely checked, each with what to do; empty if they were"),

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Schedule
 from precede.checker.core.semantics import Run
@@ -20,6 +21,7 @@ from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible
 from precede.checker.support.errors import DISAGREE, HOLDS, INCOMPLETE, EnvironmentProblem
 from precede.checker.support.formats import VALIDATION
 from precede.checker.support.java import find_jar, find_java
+from precede.checker.support.verdicts import Verdict
 from ..common.command import build_tlc_command
 from ..common.process import OnProgress, TlcProcess, diagnose_incomplete
 from ..common.values import Value, format_value
@@ -33,7 +35,7 @@ NO_STEPS = "the run has no steps, so there is nothing that the specification cou
 
 
 @dataclass(frozen=True)
-class ValidationResult:
+class ValidationResult(JobResult):
     """TLC's verdict on a run. `refused` is the number of the first step that the specification does not allow (0: the
     initial state), or None if it allows all. `stopped` is the reason if TLC ended early. `tlc` is TLC's version."""
 
@@ -44,6 +46,16 @@ class ValidationResult:
     explanation: str
     tlc: str | None
     seconds: float
+    trace = None
+
+    @property
+    def verdict(self) -> str:
+        """`agree` if the specification allows the run, `disagree` if it does not, or `incomplete`."""
+        return {HOLDS: Verdict.AGREE, DISAGREE: Verdict.DISAGREE}.get(self.exit_code, Verdict.INCOMPLETE)
+
+    def lines(self) -> list[str]:
+        """Return the explanation."""
+        return [self.explanation]
 
     @property
     def exit_code(self) -> int:

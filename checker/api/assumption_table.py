@@ -1,0 +1,203 @@
+"""The channels and faults that algorithms tolerate: `AssumptionsOptions`, its dispatcher, and `precede.assumptions`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from precede.checker.core.job_result import JobResult
+from precede.checker.core.problem_options import Property
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.options import (
+    FilePath,
+    Integer,
+    build_options,
+    option,
+    option_like,
+    refuse_options,
+    validate,
+)
+from precede.checker.support.progress import STARTING, Progress, ProgressLine, format_progress, text_callback
+from precede.checker.support.verdicts import Verdict
+from .jobs import library_call, name_models
+from .model_check import CheckOptions
+
+if TYPE_CHECKING:
+    from precede.checker.analyses.assumptions import Table
+    from precede.checker.analyses.replica_assumptions import ReplicaAssumptions
+
+REPLICA_FIELDS = ("program", "answer_limit", "replica", "operations", "writers", "processes", "properties")
+
+
+@dataclass(frozen=True, kw_only=True)
+class AssumptionsOptions:
+    """The options of `precede assumptions`. Raises UsageError for options that conflict."""
+
+    models: tuple[str, ...] = ()
+    sends: int | None = option(
+        None, "Compute every cell with at most N sends.  [default: as in the stored table]", Integer(), "N"
+    )
+    check: bool = option(False, "Compute the cells and compare them with the stored table.")
+    write: str | Path | None = option(
+        None, "Compute the cells and update them in the table in FILE.", FilePath(), "FILE"
+    )
+    program: str | Path | Sequence[str | Path] | None = option_like(CheckOptions, "program")
+    answer_limit: float | None = option_like(CheckOptions, "answer_limit")
+    replica: type | str | Path | None = option_like(CheckOptions, "replica")
+    operations: tuple[str, ...] = option_like(CheckOptions, "operations")
+    writers: int | None = option_like(CheckOptions, "writers")
+    processes: int | None = option(None, "The number of replicas.  [default: 3]", Integer(), "N")
+    properties: tuple[Property, ...] = option_like(
+        CheckOptions, "properties", help="For replicas: Convergence, or path.py:name for your own; may be repeated."
+    )
+
+    def __post_init__(self) -> None:
+        validate(self)
+        if not self.is_about_replica:
+            refuse_options(self, REPLICA_FIELDS, "needs --program or --replica")
+        elif self.models or self.check or self.write:
+            raise UsageError("--program and --replica cannot be used with a MODEL, --check or --write")
+        if self.check and self.sends is not None:
+            raise UsageError("--check and --sends exclude each other: --check uses the bounds of the stored table")
+
+    @property
+    def is_about_replica(self) -> bool:
+        """Whether the subject is a replica, and not some models."""
+        return self.program is not None or self.replica is not None
+
+
+@dataclass(frozen=True, repr=False)
+class AssumptionsReport(JobResult):
+    """The `table` of some models. With `check`, `differences` names the cells that differ from the stored table."""
+
+    table: Table
+    differences: list[str] | None
+    interrupted: bool
+    uncompared: Sequence[str]
+    """The models that the stored table lacks."""
+    trace = None
+
+    @property
+    def exit_code(self) -> int:
+        """12 if a cell differs from the stored table, 3 after Ctrl-C, else 0."""
+        return VIOLATED if self.differences else INCOMPLETE if self.interrupted else HOLDS
+
+    @property
+    def verdict(self) -> str:
+        """With `check`, `agree` or `disagree`; otherwise `not applicable`, as each cell has a verdict of its own."""
+        if self.differences:
+            return Verdict.DISAGREE
+        if self.interrupted:
+            return Verdict.INCOMPLETE
+        return Verdict.AGREE if self.differences is not None and self._count_compared() else Verdict.NOT_APPLICABLE
+
+    def _count_compared(self) -> int:
+        return sum(model not in self.uncompared for model, _ in self.table.cells)
+
+    def lines(self) -> Iterator[object]:
+        """Yield the table, and its differences from the stored one."""
+        from precede.checker.analyses.assumptions import format_assumptions
+
+        yield from format_assumptions(self.table)
+        if self.differences is not None:
+            compared = self._count_compared()
+            counted = f"{len(self.differences)} of {compared} computed cells differ from the stored table"
+            yield f"\n{': '.join(filter(None, (counted, ', '.join(self.differences))))}" if compared else ""
+            for model in self.uncompared:
+                yield f"{model} is not compared: the stored table has only built-in models"
+        if self.interrupted:
+            yield "\nincomplete: interrupted; empty and missing cells were not computed"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede assumptions`."""
+        return self.table.as_json(self.differences)
+
+
+def run_assumptions(
+    options: AssumptionsOptions, progress: ProgressLine | None = None
+) -> AssumptionsReport | ReplicaAssumptions:
+    """Look up or compute the table; after Ctrl-C, return its finished cells. Raises a PrecedeError for a mistake."""
+    if options.is_about_replica:
+        return _examine_replica(options, progress)
+    from precede.checker.analyses.assumptions import STORED_TABLE, Table, read_table
+
+    target = None if options.write is None else Path(options.write)
+    if target is not None:
+        require_writable(target, "--write")
+    stored = read_table(STORED_TABLE)
+    written = read_table(target) if target is not None and target.exists() else Table()
+    recompute = options.check or target is not None or options.sends is not None
+    table, interrupted = _collect_cells(options, Table() if recompute else stored, progress)
+    if target is not None:
+        written.update(table.cells.values())
+        written.tool = table.tool
+        write_text(target, written.as_text())
+    differences = table.differences(stored) if options.check else None
+    return AssumptionsReport(table, differences, interrupted, table.find_unlisted_models(stored))
+
+
+def _examine_replica(options: AssumptionsOptions, progress: ProgressLine | None) -> ReplicaAssumptions:
+    from .replica_check import run_replica_assumptions
+
+    check = CheckOptions(sends=options.sends, **{name: getattr(options, name) for name in REPLICA_FIELDS})
+    with check.program_model or nullcontext():
+        selected = check.select_replica()
+    if selected is None:
+        raise UsageError("--program: the program lists no operations, so it is no replica; use `precede check`")
+    return run_replica_assumptions(selected, progress)
+
+
+def _collect_cells(options: AssumptionsOptions, stored: Table, progress: ProgressLine | None) -> tuple[Table, bool]:
+    """Return the models' cells, computed where `stored` lacks them, and whether Ctrl-C interrupted the work."""
+    from precede.checker.analyses.assumptions import Table, compute_cells
+    from precede.checker.core.loading import load_model
+    from precede.models.catalog import CATALOG
+
+    for name in options.models:
+        load_model(name)
+    table, show = Table(), text_callback(progress)
+
+    def show_search(where: str, counts: Progress) -> None:
+        show(f"{where}: {format_progress(counts)}")
+
+    show(STARTING)
+    try:
+        for name in options.models or CATALOG:
+            table.update(stored.get_row(name).values())
+            if not stored.get_row(name):
+                for cell in compute_cells(name, options.sends, show_search):
+                    table.update([cell])
+    except KeyboardInterrupt:
+        return table, True
+    return table, False
+
+
+def assumptions(
+    models: str | Path | Iterable[str | Path] = (),
+    *,
+    sends: int | None = None,
+    check: bool = False,
+    write: str | Path | None = None,
+    program: str | Path | Sequence[str | Path] | None = None,
+    answer_limit: float | None = None,
+    replica: type | str | Path | None = None,
+    operations: Iterable[str] | str = (),
+    writers: int | None = None,
+    processes: int | None = None,
+    property: Iterable[Property] | Property = (),
+) -> AssumptionsReport | ReplicaAssumptions:
+    """Find out which channels, messages to oneself and faults some algorithms tolerate, or a replica does.
+
+    `models` are built-in names or "path/to/file.py:Class"; by default all built-in ones, from the stored table. The
+    options are those of `precede assumptions`. A mistake raises a `PrecedeError`.
+    """
+    options = build_options(AssumptionsOptions, locals() | {"models": name_models(models)})
+    with library_call():
+        result = run_assumptions(options)
+    if result.interrupted:
+        raise KeyboardInterrupt
+    return result

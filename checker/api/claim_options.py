@@ -1,0 +1,43 @@
+"""The options with which the papers' claims are decided. The job itself is in `papers.claim_check`, a higher layer."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from precede.checker.support.options import FilePath, option
+
+
+@dataclass(frozen=True, kw_only=True)
+class ClaimsOptions:
+    """The options of `precede claims`."""
+
+    ids: tuple[str, ...] = ()
+    check: bool = option(False, "Compare with the registry; exit code 12 on any difference.")
+    quick: bool = option(False, "Run only the quick searches and proofs.")
+    witnesses: str | Path | None = option(
+        None,
+        "Write the counterexample to each refuted row into this folder: ID.json, ID.txt, ID.svg.",
+        FilePath(),
+        "FOLDER",
+    )
+    keep: str | Path | None = option(
+        None,
+        "Cache results in this file and reuse those in it, for example to resume after Ctrl-C.",
+        FilePath(),
+        "FILE",
+    )
+    only_readings: bool = option(
+        False, "Decide the readings of ambiguous steps instead of the claims.", keyword="readings"
+    )
+    both: bool = option(False, "Decide claims and readings; a run that both need is made once.", keyword="all")
+    fixed_kind: str | None = None
+    """The `kind` of a command that has only one, whatever the ids are."""
+
+    @property
+    def kind(self) -> str:
+        """The rows of the registry among which the ids select: "claims", "readings" or "all"."""
+        kinds = {"claims" if id.upper().partition("-")[0] in ("C", "") else "readings" for id in self.ids}
+        if self.only_readings:
+            kinds.add("readings")
+        return self.fixed_kind or ("all" if self.both or len(kinds) == 2 else next(iter(kinds), "claims"))

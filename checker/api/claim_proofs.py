@@ -1,0 +1,109 @@
+"""The written proofs of the papers' claims: the dispatcher `run_claim_proofs`, and `precede.prove_claims`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.hooks import problem_parsers
+from precede.checker.support.options import (
+    Duration,
+    FilePath,
+    Section,
+    build_options,
+    option,
+    option_like,
+    several,
+    validate,
+)
+from precede.checker.support.progress import ProgressLine, text_callback
+from .jobs import library_call
+from .output_files import probe_folder
+from .proof import ProveOptions
+
+if TYPE_CHECKING:
+    from precede.checker.prover.claim_proofs import ClaimProofs
+
+
+@dataclass(frozen=True, kw_only=True)
+class ClaimProofOptions:
+    """The options of `precede prove CLAIM...`. Raises UsageError for a value out of range."""
+
+    ids: tuple[str, ...] = ()
+    seeds: int = option_like(ProveOptions, "seeds")
+    time_limit: float | None = option_like(ProveOptions, "time_limit")
+    smt2: str | Path | None = option_like(ProveOptions, "smt2")
+    condition_limit: float | None = option(
+        None,
+        "For claims: leave a verification condition open after this time with one seed.",
+        Duration(),
+        "SECONDS",
+        section=Section.LIMITS,
+    )
+    traces: str | Path | None = option(
+        None,
+        "For claims: write each counterexample into this folder, as the trace ID.json.",
+        FilePath(),
+        "FOLDER",
+        section=Section.OUTPUT,
+    )
+    formulas: bool = option(False, "For claims: also print the goals and the invariants as Z3 gets them.")
+
+    def __post_init__(self) -> None:
+        validate(self)
+
+
+def run_claim_proofs(options: ClaimProofOptions, progress: ProgressLine | None = None) -> ClaimProofs:
+    """Decide the claims. Raises a PrecedeError for a mistake; its `report` has the claims that were decided before."""
+    probe_folder(options.traces, "--traces", "trace.json")
+    from precede.checker.prover.claim_proofs import ClaimProofs
+    from precede.checker.prover.smtlib import prepare_folder
+    from precede.checker.prover.solver_lock import exclusive_solver
+
+    proofs = ClaimProofs(options.ids, options.seeds, options.formulas)
+    if options.smt2 is not None:
+        prepare_folder(options.smt2)
+    folder = None if options.traces is None else Path(options.traces)
+    try:
+        with exclusive_solver():
+            proofs.run(
+                options.condition_limit, text_callback(progress), folder, problem_parsers[-1], options.time_limit
+            )
+    except PrecedeError as error:
+        error.report = proofs
+        raise
+    return proofs
+
+
+def save_claim_conditions(proofs: ClaimProofs, folder: str | Path) -> int:
+    """Write each verification condition into `folder` as an SMT-LIB file, and return their number."""
+    from precede.checker.prover.solver_lock import exclusive_solver
+
+    with exclusive_solver():
+        return proofs.save_conditions(Path(folder))
+
+
+def prove_claims(
+    ids: Iterable[str] | str = (),
+    *,
+    seeds: int = ProveOptions.seeds,
+    time_limit: float | None = None,
+    smt2: str | Path | None = None,
+    condition_limit: float | None = None,
+    traces: str | Path | None = None,
+    formulas: bool = False,
+) -> ClaimProofs:
+    """Let Z3 check the proofs of the papers' claims that come with precede, such as "C-KS-T4"; by default all.
+
+    The options are those of `precede prove CLAIM...`, with the limits in seconds. The verdict is `open` if a claim is
+    open or the work was stopped, else `refuted` if one is false, else `proved`. A mistake raises a `PrecedeError`.
+    """
+    options = build_options(ClaimProofOptions, locals() | {"ids": several(ids)})
+    with library_call():
+        proofs = run_claim_proofs(options)
+        if smt2 is not None:
+            save_claim_conditions(proofs, smt2)
+    return proofs

@@ -1,0 +1,129 @@
+"""The costs of models under load: `CostOptions`, `plan_cost_comparison`, and `precede.study_compare`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, get_args
+
+from precede.checker.support.errors import UsageError
+from precede.checker.support.options import Integer, Section, build_options, option, option_like, validate
+from .jobs import library_call, name_models
+from .simulation import DestinationCount, Load, Shape, SimulatedChannel, SimulateOptions
+
+if TYPE_CHECKING:
+    from precede.checker.simulation.compare.report import LoadComparison
+
+CostEngine = Literal["auto", "model"]
+MAX_VALUES = 12
+"""The most values in an option that lists numbers."""
+
+
+def _join_numbers(given: object) -> str:
+    return ",".join(map(str, given)) if isinstance(given, Iterable) and not isinstance(given, str) else str(given)
+
+
+@dataclass(frozen=True, kw_only=True)
+class CostOptions:
+    """The options of `precede study compare`. Raises UsageError for a value out of range."""
+
+    names: tuple[str, ...]
+    processes: str = option("5,10,20", "Numbers of processes.", metavar="N,N...", convert=_join_numbers)
+    delay: str = option("0.1", "Mean delays, in seconds.", metavar="S,S...", convert=_join_numbers)
+    seeds: int = option(3, "Runs of each model under each load.", Integer(1, 100), "N")
+    header: int = option(0, "Added for every packet; IPv4 and UDP take 28.", Integer(0, 2**16), "BYTES")
+    load: Load | None = option(
+        None, "Whom messages address.  [default: unicast, or broadcast if a model needs it]", get_args(Load)
+    )
+    channel: SimulatedChannel | None = option(
+        None, "What the channels promise.  [default: fifo only if a model needs it]", get_args(SimulatedChannel)
+    )
+    warmup: int | None = option(
+        None, "Copies per process before the measurement.  [default: 30, and those of 15 delays]", Integer(), "C"
+    )
+    measured: int | None = option(None, "Measured copies per process.  [default: 3,000 or more in all]", Integer(), "C")
+    interval: float = option_like(SimulateOptions, "interval")
+    interval_shape: Shape = option_like(SimulateOptions, "interval_shape")
+    delay_shape: Shape = option_like(SimulateOptions, "delay_shape")
+    destinations: DestinationCount = option_like(SimulateOptions, "destinations")
+    dependence: float | None = option_like(SimulateOptions, "dependence")
+    engine: CostEngine = option(
+        "auto", "model: run the Python model even where a compiled form exists.", get_args(CostEngine)
+    )
+    out: str | Path = option("comparison", "Where figure and table go.", metavar="DIR", section=Section.OUTPUT)
+    verbose: bool = option(
+        False, "Also print the 99th percentile of latency, and processor time per copy.", section=Section.OUTPUT
+    )
+
+    def __post_init__(self) -> None:
+        validate(self)
+        if not self.names:
+            raise UsageError("name the models to compare, such as rst and ks")
+
+    def locate_folder(self) -> Path:
+        """Return the folder `out`. Raises UsageError if it is not local."""
+        from precede.checker.spark.storage import parse_storage_path
+
+        folder = parse_storage_path(str(self.out), "--out")
+        if not isinstance(folder, Path):
+            raise UsageError(f"--out {self.out}: `study compare` runs without Spark; name a local folder")
+        return folder
+
+
+def plan_cost_comparison(options: CostOptions) -> LoadComparison:
+    """Load the models, plan their runs and create the folder. Raises a PrecedeError for a mistake."""
+    from precede.checker.simulation.compare.report import LoadComparison, prepare_folder
+
+    sizes = _parse_numbers("--processes", options.processes, int, "10,50")
+    delays = _parse_numbers("--delay", options.delay, float, "0.1,1")
+    others = {name: value for name, value in vars(options).items() if name not in ("processes", "delay", "out")}
+    comparison = LoadComparison(sizes=sizes, delays=delays, **others)
+    prepare_folder(options.locate_folder())
+    return comparison
+
+
+def _parse_numbers(flag: str, text: str, parse: Callable[[str], Any], example: str) -> list[Any]:
+    try:
+        values = sorted({parse(word) for word in text.split(",")})
+    except ValueError:
+        raise UsageError(f"{flag} {text!r}: write numbers with commas between them, such as {example}") from None
+    if len(values) > MAX_VALUES:
+        raise UsageError(f"{flag}: give at most {MAX_VALUES} values")
+    return values
+
+
+def study_compare(
+    names: str | Path | Iterable[str | Path],
+    *,
+    processes: int | Iterable[int] | str = CostOptions.processes,
+    delay: float | Iterable[float] | str = CostOptions.delay,
+    seeds: int = CostOptions.seeds,
+    header: int = 0,
+    load: Load | None = None,
+    channel: SimulatedChannel | None = None,
+    warmup: int | None = None,
+    measured: int | None = None,
+    interval: float = CostOptions.interval,
+    interval_shape: Shape = CostOptions.interval_shape,
+    delay_shape: Shape = CostOptions.delay_shape,
+    destinations: DestinationCount = CostOptions.destinations,
+    dependence: float | None = None,
+    engine: CostEngine = CostOptions.engine,
+    out: str | Path = CostOptions.out,
+    verbose: bool = False,
+) -> LoadComparison:
+    """Compare the bytes, latency and memory of models under the same loads; write a table and a figure into `out`.
+
+    `names` are built-in names or "path/to/file.py:Class", with readings and parameters as in "sa+K=20". The options are
+    those of `precede study compare`; `processes` and `delay`, in seconds, may be lists. The result has `rows`, one for
+    each run, and their means as `points`. A mistake raises a `PrecedeError`.
+    """
+    options = build_options(CostOptions, locals() | {"names": name_models(names)})
+    with library_call():
+        comparison, folder = plan_cost_comparison(options), options.locate_folder()
+        comparison.run(folder, lambda text: None)
+        comparison.write_files(folder)
+    if comparison.missing:
+        raise KeyboardInterrupt
+    return comparison

@@ -1,0 +1,121 @@
+"""The simulation studies of the papers: `StudyOptions`, `run_study`, `precede.study` and `precede.study_claims`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import MISSING, dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal, get_args
+
+from precede.checker.support.errors import UsageError
+from precede.checker.support.options import (
+    Integer,
+    Number,
+    build_options,
+    option,
+    option_like,
+    refuse_options,
+    validate,
+)
+from precede.checker.support.progress import ProgressLine, text_callback
+from .jobs import SparkOptions, library_call
+
+if TYPE_CHECKING:
+    from precede.checker.simulation.study.report import StudyReport
+    from precede.checker.simulation.study.studies import StudySettings
+
+StudyName = Literal["jang", "prs", "sa", "gk", "ks"]
+
+
+@dataclass(frozen=True, kw_only=True)
+class StudyOptions:
+    """The options of `precede study NAME`. Raises UsageError for an unknown study, or for options that conflict."""
+
+    name: str
+    out: str | Path = option(MISSING, "The folder for the results: a path or an hdfs: URI.", metavar="DIR")
+    full: bool = option(False, "As large as this study gets: scale 0.05, five seeds.")
+    scale: float | None = option(None, "The share of the paper's size.  [default: 0.02]", Number(), "F")
+    seeds: int | None = option(None, "Runs of each point.  [default: 3, with --full 5]", Integer(), "N")
+    master: str | None = option_like(SparkOptions, "master")
+    memory: int = option_like(SparkOptions, "memory")
+    base_only: bool = option(False, "Simulate only the paper's loads, without our variations.")
+
+    def __post_init__(self) -> None:
+        validate(self)
+        if self.name not in get_args(StudyName):
+            raise UsageError(f"no study is called {self.name}; choose one of {', '.join(get_args(StudyName))}")
+        if self.full and self.scale is not None:
+            raise UsageError("--full and --scale exclude each other: full is scale 1")
+        if self.name != "jang":
+            refuse_options(self, ["base_only"], "is for the study jang, the only one with variations")
+
+    def build_settings(self) -> StudySettings:
+        """Return the name and the size of the study."""
+        from precede.checker.simulation.study.studies import DEFAULT_SCALE, StudySettings
+
+        scale = 1.0 if self.full else DEFAULT_SCALE if self.scale is None else self.scale
+        seeds = (5 if self.full else 3) if self.seeds is None else self.seeds
+        return StudySettings(self.name, scale, seeds, self.base_only)
+
+
+def run_study(
+    options: StudyOptions, progress: ProgressLine | None = None, on_limit: Callable[[str], None] = lambda line: None
+) -> tuple[StudyReport, int, int]:
+    """Run the missing points of a study. Return its results, the number of its points, and how many were run now.
+
+    Before the work, `on_limit` is told each way in which the study is smaller than requested.
+    """
+    from precede.checker.simulation.study.job import run_points
+    from precede.checker.simulation.study.report import StudyReport
+    from precede.checker.simulation.study.study_folder import open_study
+    from precede.checker.spark.session import check_options
+    from precede.checker.spark.storage import parse_storage_path
+
+    out, settings, show = (
+        parse_storage_path(str(options.out), "--out"),
+        options.build_settings(),
+        text_callback(progress),
+    )
+    check_options(options.master, options.memory)
+    points = open_study(out, settings)
+    for limit in settings.limits():
+        on_limit(limit)
+    show(f"{len(points)} points; starting Spark")
+
+    def show_points(done: int, all_points: int, seconds: float) -> None:
+        show(f"{done} of {all_points} points finished, {seconds:.0f} s")
+
+    ran = run_points(points, out, options.master, options.memory, show_points)
+    return StudyReport(out, settings.base_only), len(points), ran
+
+
+def study(
+    name: StudyName,
+    *,
+    out: str | Path,
+    full: bool = False,
+    scale: float | None = None,
+    seeds: int | None = None,
+    master: str | None = None,
+    memory: int = SparkOptions.memory,
+    base_only: bool = False,
+) -> StudyReport:
+    """Repeat the simulation study of a paper on Spark, and write its points and figures into the folder `out`.
+
+    The options are those of `precede study NAME`, with `memory` in bytes. An unfinished study in `out` is resumed. The
+    result has the `tables`, and the verdicts on the paper's `claims`. A mistake raises a `PrecedeError`.
+    """
+    options = build_options(StudyOptions, locals())
+    with library_call():
+        report, _, _ = run_study(options)
+        report.draw_figures(variations=False)
+    return report
+
+
+def study_claims(directory: str | Path) -> StudyReport:
+    """Read the results of the study in a folder, as `precede study claims` does. Raises a `PrecedeError`."""
+    from precede.checker.simulation.study.report import StudyReport
+    from precede.checker.spark.storage import parse_storage_path
+
+    with library_call():
+        return StudyReport(parse_storage_path(str(directory), "DIR"))

@@ -1,0 +1,161 @@
+"""Decides rows of the registry from their evidence: the dispatcher `run_claims`, its result, and `precede.claims`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from precede.checker.api.claim_options import ClaimsOptions
+from precede.checker.api.jobs import library_call
+from precede.checker.api.output_files import probe_folder
+from precede.checker.core.job_result import JobResult
+from precede.checker.render.report import format_table
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, PrecedeError
+from precede.checker.support.hooks import evidence_parsers
+from precede.checker.support.options import build_options, several
+from precede.checker.support.progress import STARTING, ProgressLine, counted, text_callback
+from precede.checker.support.verdicts import Verdict
+from .counterexample_files import write_counterexample
+from .loader import load_registry, select_rows
+from .report import Difference, detail_lines, summary_table, verdicts_to_json
+from .result_cache import ResultCache
+from .rows import RegistryRow
+from .session import DecidedRow, Session
+from .tasks import DEFAULT_Z3_SEEDS, TaskContext
+
+MAX_DETAILED_ROWS = 30
+"""The text has the evidence of each row only if ids select at most this many."""
+
+
+@dataclass(repr=False)
+class ClaimsReport(JobResult):
+    """The claims and readings that were `decided`, each with its `row` of the registry and its `verdict`."""
+
+    options: ClaimsOptions
+    session: Session
+    decided: list[DecidedRow] = field(default_factory=list)
+    interrupted: bool = False
+    witnesses: dict[str, str] = field(default_factory=dict)
+    """The files of the counterexamples that were written, by the id of the row."""
+    trace = None
+
+    @property
+    def differences(self) -> list[Difference] | None:
+        """With `check`: the id, the field, the expected and the found value wherever the registry differs."""
+        if not self.options.check:
+            return None
+        return [(each.row.id, *difference) for each in self.decided for difference in each.differences()]
+
+    @property
+    def exit_code(self) -> int:
+        """12 if `check` finds a difference, 3 after Ctrl-C, else 0, also if a claim is refuted."""
+        return VIOLATED if self.differences else INCOMPLETE if self.interrupted else HOLDS
+
+    @property
+    def verdict(self) -> str:
+        """With `check`, `agree` or `disagree`. Otherwise the worst of the rows: `refuted`, `open`, `holds` up to a
+        bound, or `proved`. It is `incomplete` if a row was left undecided, by Ctrl-C or by `quick`."""
+        verdicts = {each.verdict if each.deciding else None for each in self.decided}
+        if self.differences:
+            return Verdict.DISAGREE
+        if Verdict.REFUTED in verdicts and not self.options.check:
+            return Verdict.REFUTED
+        if self.interrupted or None in verdicts or not verdicts:
+            return Verdict.INCOMPLETE
+        if self.options.check:
+            return Verdict.AGREE
+        if Verdict.OPEN in verdicts:
+            return Verdict.OPEN
+        return Verdict.PROVED if verdicts == {Verdict.PROVED} else Verdict.HOLDS
+
+    def lines(self) -> Iterator[object]:
+        """Yield the verdict on each row, and the differences from the registry."""
+        options, session, total = self.options, self.session, len(self.session.rows)
+        for each in self.decided if options.ids and total <= MAX_DETAILED_ROWS else ():
+            yield from (*detail_lines(each), "")
+        yield from format_table(summary_table(self.decided), right=(3, 5))
+        if (differences := self.differences) is not None:
+            yield f"\n{counted(len(self.decided), 'row')}, {counted(len(differences), 'difference')} from the registry"
+            for id, name, expected, found in differences:
+                yield f"  {id}, {name}: expected {expected}, found {found}"
+        if self.interrupted:
+            yield f"\nincomplete: interrupted; {len(self.decided)} of {total} rows were decided"
+        if session.taken_over:
+            yield f"{session.taken_over:,} of {session.runs:,} runs were taken from {options.keep}"
+        if options.witnesses is not None:
+            yield f"\n{len(self.witnesses)} refuting runs written to {options.witnesses}"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede claims`."""
+        return verdicts_to_json(
+            self.options.kind, self.decided, self.differences, quick=self.options.quick, complete=not self.interrupted,
+            code=self.exit_code, trace_paths=self.witnesses,
+        )  # fmt: skip
+
+
+def find_rows(options: ClaimsOptions) -> list[RegistryRow]:
+    """Return the rows of the registry that the options select. Raises UsageError for an unknown id."""
+    kind = options.kind
+    rows = [row for row in load_registry() if kind in ("all", "claims" if row.is_claim else "readings")]
+    return list(select_rows(rows, options.ids))
+
+
+def run_claims(options: ClaimsOptions, progress: ProgressLine | None = None) -> ClaimsReport:
+    """Decide the selected rows; after Ctrl-C, return those that are decided. Raises a PrecedeError for a mistake."""
+    probe_folder(options.witnesses, "--witnesses", "witness.json")
+    rows, show = find_rows(options), text_callback(progress)
+    cache = None if options.keep is None else ResultCache(Path(options.keep))
+    session = Session(
+        rows,
+        TaskContext(show, seeds=1 if options.quick else DEFAULT_Z3_SEEDS),
+        quick=options.quick,
+        kept=cache,
+        also=() if options.ids or cache is None else load_registry(),
+        side_by_side=options.witnesses is None,
+        task_of=evidence_parsers[-1],
+    )
+    report = ClaimsReport(options, session)
+    show(STARTING)
+    try:
+        for each in session.decide():
+            report.decided.append(each)  # one by one, so that the rows so far survive Ctrl-C
+    except KeyboardInterrupt:
+        report.interrupted = True
+    if options.witnesses is not None:
+        _write_witnesses(report, Path(options.witnesses))
+    return report
+
+
+def _write_witnesses(report: ClaimsReport, folder: Path) -> None:
+    try:
+        for each in report.decided:
+            if (file := write_counterexample(each, folder)) is not None:
+                report.witnesses[each.row.id] = str(file)
+    except PrecedeError as error:
+        error.report = report  # the verdicts are not lost
+        raise
+
+
+def claims(
+    ids: Iterable[str] | str = (),
+    *,
+    check: bool = False,
+    quick: bool = False,
+    witnesses: str | Path | None = None,
+    keep: str | Path | None = None,
+    readings: bool = False,
+    all: bool = False,
+) -> ClaimsReport:
+    """Decide the papers' claims, and the readings of their ambiguous steps, by exploration, Z3, TLC or simulation.
+
+    An id names a claim ("C-KS-T4") or a reading ("KS-2a"), or is the beginning of several ids; without any, all claims
+    are decided. The options are those of `precede claims`. A mistake raises a `PrecedeError`.
+    """
+    options = build_options(ClaimsOptions, locals() | {"ids": several(ids)})
+    with library_call():
+        report = run_claims(options)
+    if report.interrupted:
+        raise KeyboardInterrupt
+    return report
