@@ -82,14 +82,19 @@ CASES = [
     case("audit log.ndjson", "violated", "log.ndjson"),
     case("audit sequence.ndjson --sequence offset", "violated", "sequence.ndjson", sequence="offset"),
     case("assumptions rst", "not applicable", "rst", marks=()),
-    case("assumptions --replica register.py:Register --sends 1", "not applicable", replica="register.py:Register", sends=1),
+    case(
+        "assumptions --replica register.py:Register --sends 1",
+        "not applicable",
+        replica="register.py:Register",
+        sends=1,
+    ),
     case("trace replay null-trace.json", "agree", "null-trace.json", marks=()),
     case("trace shrink null-trace.json -o t.json", "proved smallest", "null-trace.json", output="t.json"),
     case("ablate rst --sends 2 --processes 2", "not applicable", RST, sends=2, processes=2),
     case("compare ks rst --sends 2", "not applicable", "ks", "rst", sends=2),
     case("minimal ks --sends 2 --processes 2", "holds", "ks", sends=2, processes=2),
     case("prove null --property CausalOrder", "violated", "null", property="CausalOrder"),
-    case("prove C-B-1-BSS --seeds 1", "proved", "C-B-1-BSS", seeds=1, function="prove_claims"),
+    case("prove C-KS-L1 --seeds 1", "proved", "C-KS-L1", seeds=1, function="prove_claims"),
     case("claims RST-1b --quick", "refuted", "RST-1b", quick=True),
     case("claims RST-1b --quick --check", "agree", "RST-1b", quick=True, check=True),
     case("run rst --questions 20", "holds", "rst", questions=20),
@@ -134,7 +139,7 @@ def test_an_audit_says_holds_or_violated_besides_the_class_of_each_execution(tmp
     logs = {
         "swapped": "a sends m1 to b\na sends m2 to b\nb delivers m2\nb delivers m1\n",
         "ordered": "a sends m1 to b\na sends m2 to b\nb delivers m1\nb delivers m2\n",
-        "single": "a sends m1 to b\nb delivers m1\n",
+        "partial": "a sends m1 to b\nb delivers m1\nb delivers m2\n",
     }
     for name, text in logs.items():
         (tmp_path / f"{name}.log").write_text(text)

@@ -101,7 +101,7 @@ def build_json_report(result: AuditOutcome) -> Document:
     worst = next((v for v in WORST_FIRST if result.verdicts.get(v)), "incomplete")
     return AUDIT.document(
         verdict="incomplete" if result.exit_code == INCOMPLETE else worst,
-        outcome=_find_outcome(result.exit_code),
+        outcome=result.verdict,
         exit_code=result.exit_code,
         answer=format_headline(result),
         doubts=result.doubts,
@@ -123,17 +123,13 @@ def build_json_report(result: AuditOutcome) -> Document:
     )
 
 
-def _find_outcome(exit_code: int) -> Verdict:
-    return {HOLDS: Verdict.HOLDS, INCOMPLETE: Verdict.INCOMPLETE}.get(exit_code, Verdict.VIOLATED)
-
-
 def _find_execution_outcome(document: Document, result: AuditOutcome) -> Verdict:
     """Return the verdict on one execution. A doubt about the logs may concern any of them, so then none holds."""
     replay = document.get("model") or {"verdict": "follows"}
     if document["verdict"] in ("none", "fifo", "race") or replay["verdict"] not in ("follows", "not judged"):
         return Verdict.VIOLATED
-    has_evidence = document["verdict"] != "incomplete" and document["ordered_pairs"] and replay["verdict"] == "follows"
-    return Verdict.HOLDS if has_evidence and not result.doubts else Verdict.INCOMPLETE
+    is_decided = document["verdict"] != "incomplete" and replay["verdict"] == "follows"
+    return Verdict.HOLDS if is_decided and not result.doubts else Verdict.INCOMPLETE
 
 
 def sort_worst_first(result: AuditOutcome) -> list[Document]:
@@ -466,7 +462,7 @@ class AuditResult(JobResult):
     @property
     def verdict(self) -> str:
         """`holds`, `violated` or `incomplete`. In the JSON this is the field `outcome`."""
-        return _find_outcome(self.exit_code)
+        return Verdict.HOLDS if self.holds else super().verdict
 
     @property
     def holds(self) -> bool:

@@ -119,7 +119,7 @@ AUDIT = Format(
         ),
         "executions[].outcome": (
             Added[Outcome],
-            "holds, violated or incomplete; holds needs an ordered pair that was compared, and no `doubts`",
+            "holds, violated or incomplete; with any `doubts`, no execution holds",
         ),
         "executions[].well_formed": (bool, "whether there are no problems"),
         "executions[].messages_from": (str, "ids, or vector clocks (inferred)"),
