@@ -81,7 +81,7 @@ OBSERVED = {
     ],
     "precede.checker.tlc.specs.spec_runner:run_specification": lambda run, *_: run.hints,
     "precede.checker.prover.claim_proofs:ClaimProofs.__init__": lambda self, *arguments: arguments,
-    "precede.checker.papers:Session": lambda *_, **named: named["quick"],
+    "precede.checker.papers.claim_check:Session": lambda *_, **named: named["quick"],
 }
 """Functions that get options whose effect no output shows, such as limits; and what to record of their arguments."""
 

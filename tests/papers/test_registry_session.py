@@ -111,7 +111,7 @@ def test_the_commands_compare_with_the_registry(capsys, monkeypatch):
     assert run(["readings", "KS-2a", "--quick", "--check"]) == 0
     assert "1 row, 0 differences" in capsys.readouterr().out
     monkeypatch.setattr(
-        "precede.checker.papers.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE.replace("5", "4"))
+        "precede.checker.papers.claim_check.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE.replace("5", "4"))
     )
     assert run(["readings", "KS-2a", "--check"]) == 12
     assert "Minimality: expected violated 4, found violated 5" in capsys.readouterr().out
@@ -119,7 +119,7 @@ def test_the_commands_compare_with_the_registry(capsys, monkeypatch):
 
 def test_a_row_with_skipped_evidence_has_no_verdict(capsys, monkeypatch):
     monkeypatch.setattr(
-        "precede.checker.papers.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE, verdict="proved")
+        "precede.checker.papers.claim_check.load_registry", lambda: make_rows(MINIMALITY_EVIDENCE, verdict="proved")
     )
     run(["readings", "KS-2a", "--quick", "--json", "-"])
     (row,) = json.loads(capsys.readouterr().out)["rows"]

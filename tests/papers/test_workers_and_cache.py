@@ -163,7 +163,7 @@ def test_the_cache_is_valid_only_for_the_same_sources_and_user(asked, tmp_path, 
 
 def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypatch, capsys):
     rows = make_rows("check ks --sends 2", "check rst --sends 2", "check jang --sends 2")
-    monkeypatch.setattr("precede.checker.papers.load_registry", lambda: rows)
+    monkeypatch.setattr("precede.checker.papers.claim_check.load_registry", lambda: rows)
     examine = engine_tasks.model_check
 
     def interrupted(*arguments, **options):
