@@ -59,7 +59,11 @@ class Cell:
 def to_cells(
     shape: Shape, value: Value, path: str, require: Require, at: tuple[Term, ...] = (), present: Term = smt.TRUE
 ) -> Iterator[Cell]:
-    """Define the functions of `arbitrary_value(shape, path)` so that it equals `value`. None is an absent entry."""
+    """Yield definitions for the functions of `arbitrary_value(shape, path)` under which it equals `value`.
+
+    `present` is the condition that the enclosing entries exist. A `value` of None stands for an absent entry, whose
+    functions get fixed blank values: False, 0, the process `me`, or an empty collection.
+    """
     if isinstance(shape, Scalar):
         if value is None:
             value = {BOOL: smt.FALSE, INT: smt.ZERO, PROCESS: smt.variable("me", PROCESS)}[shape.sort]
@@ -93,6 +97,7 @@ def to_cells(
         test, item = _find_entry(shape, entries, key, lambda c, text: require(smt.implies(present, c), text))
         yield Cell(apply_symbol(path, (*at, *key), BOOL).data, test, present)
         yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), smt.and_(present, test))
+        # A predicate on keys cannot count, so it encodes a sequence exactly only if no key occurs twice.
         if shape.kind in (tuple, sorted, AnyOrder):
             twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
             require(smt.not_(smt.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
@@ -101,7 +106,11 @@ def to_cells(
 
 
 def deduplicate(value: SymCollection, require: Require) -> SymCollection:
-    """Rewrite a set or a dict as one branch that yields each entry once."""
+    """Rewrite a set or a dict as one branch that yields each entry once.
+
+    The branches of `S | T` yield the common items twice, which would make a count or a sum wrong. The result is `key
+    for key if key in S or key in T`.
+    """
     if value.distinct or [b.bound for b in value.branches] in ([], [()]):
         return value
     shape = infer_shape(value)
@@ -131,7 +140,11 @@ def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], req
 
 
 def _make_unique(branch: Branch, require: Require) -> Branch:
-    """Narrow a branch for one key to one entry. If a number stays open, as in dict(pairs), require it to be unique."""
+    """Narrow a branch that is restricted to one key, so that it yields a single entry.
+
+    In `dict(pairs)`, the key k does not fix t in `(k, t) for k, t if pairs(k, t)`. The result uses the greatest such t,
+    and an obligation says that there is no other. Any other kind of branch is returned unchanged.
+    """
     solution, test = smt.solve(branch.bound, branch.test)
     item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     if [x.sort for x in unsolved] != [INT] or not any(unsolved[0] in term.free for term in sym.terms_of(item)):

@@ -39,7 +39,11 @@ class Fixed:
 
 @dataclass(frozen=True)
 class Scalar:
-    """The shape of a Boolean, an integer, a group, or the number of a process plus `offset`."""
+    """The shape of a Boolean, an integer, a group, or the number of a process plus `offset`.
+
+    `sort` is the SMT sort. A number such as `sender - 1` is stored as a term of the sort PROCESS with the offset -1, so
+    that the formulas still know which process it denotes.
+    """
 
     sort: str
     offset: int = 0
@@ -101,7 +105,11 @@ class Entries:
             raise Unsupported("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
 
     def keys(self) -> dict[tuple[int, ...], Scalar]:
-        """Return the scalars that identify an entry, by their index paths in it."""
+        """Return the scalars that identify an entry, by their index paths in it.
+
+        An *index path* leads through nested tuples: in the entry `((k, t), x)`, t is at (0, 1). The entry of a dict is
+        a pair (key, value), so only paths that begin with 0 count there.
+        """
         return {at: part for at, part in _key_scalars(self.item, ()) if self.kind is not dict or at[0] == 0}
 
 
@@ -130,6 +138,7 @@ def has_optional(shape: Shape | None) -> bool:
 
 
 def _key_scalars(shape: Shape | None, indexes: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
+    """Yield the index path and the shape of each scalar that can be part of a key; nested collections have none."""
     if isinstance(shape, Scalar) and shape.is_key:
         yield indexes, shape
     elif isinstance(shape, Fields) and shape.kind is not Padded:
@@ -193,7 +202,11 @@ def apply_symbol(path: str, at: tuple[Term, ...], sort: str) -> Term:
 
 
 def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
-    """Return an arbitrary value of this shape, made of uninterpreted functions whose names begin with `path`."""
+    """Return an arbitrary value of this shape, made of uninterpreted functions whose names begin with `path`.
+
+    For a set of pairs at the path "state.seen", it is the comprehension `(k, t) for k, t if state.seen(k, t)`. Any set
+    of pairs is this value for some choice of the predicate, so a proof about it covers them all.
+    """
     if isinstance(shape, Fixed):
         return shape.value
     if isinstance(shape, Scalar):
@@ -207,6 +220,7 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
         return sym.Maybe(*parts) if shape.kind is sym.Maybe else SymTuple(shape.kind, parts)
     if isinstance(shape, Vector):
         return sym.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
+    # The remaining shape is Entries. A sorted or unordered tuple is encoded as the set of its items.
     kind = sequence_class(shape) or shape.kind
     default = shape.variant if kind is dict else None
     if shape.kind is sorted:
@@ -216,6 +230,8 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
         return SymCollection(kind, arbitrary_value(Entries(set, shape.item), path, at).branches, is_heap=shape.is_heap)
     if shape.item is None:
         return sym.with_default(SymCollection(kind, (), ordered=shape.kind is tuple), default)
+    # One branch ranges over all keys. The predicate `path` says which keys are present, and the functions
+    # `path.entry...` give the other parts of the entry with each key.
     bound = tuple(smt.fresh(key.sort) for key in shape.keys().values())
     item = with_key_parts(arbitrary_value(shape.item, f"{path}.entry", (*at, *bound)), key_values(shape, bound))
     branch = Branch(bound, apply_symbol(path, (*at, *bound), BOOL), item)
@@ -233,7 +249,10 @@ def key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], T
 
 
 def non_key_shape(shape: Entries) -> Shape:
-    """Return the shape of an entry with the parts of its key blanked out."""
+    """Return the shape of an entry with the parts of its key blanked out.
+
+    Only the remaining parts need functions of their own; the key is the argument of those functions.
+    """
     keys = shape.keys()
 
     def visit(part: Any, indexes: tuple[int, ...]) -> Shape:

@@ -37,7 +37,10 @@ MAX_BASE, MAX_EXPONENT = 2**16, 128
 
 
 def builtin_binary(evaluator: Evaluator, op: type[ast.operator], a: Value, b: Value) -> Value:
-    """Evaluate the binary operation `a op b`."""
+    """Evaluate the binary operation `a op b`.
+
+    `evaluator.unwrap` first takes the value out of an optional operand. The keys of a dict count as a set.
+    """
     a, b = evaluator.unwrap(a), evaluator.unwrap(b)
     if sym.is_a(a, sym.Keys) or sym.is_a(b, sym.Keys):
         a, b = (to_set(evaluator, x, set) if sym.is_a(x, sym.Keys, *SETS) else x for x in (a, b))
@@ -67,18 +70,24 @@ def _combine_scalars(op: type[ast.operator], a: Term, b: Term) -> Term | None:
     # A neighbour on a ring, as in `(me - 2) % processes`. The number is from -1 to n, so it wraps around at most once.
     if op is ast.Mod and b is smt.PROCESS_COUNT and (number := smt.as_process(a)) and -2 <= number.offset <= 0:
         return smt.ite(smt.lt(a, smt.ZERO), smt.arithmetic("+", a, b), smt.ite(smt.eq(a, b), smt.ZERO, a))
+    # Python's `//` and `%` agree with SMT's `div` and `mod` for a positive divisor, which also cannot raise.
     if op in ARITHMETIC and (op not in (ast.FloorDiv, ast.Mod) or (b.op == "const" and b.data > 0)):
         return smt.arithmetic(ARITHMETIC[op], sym.to_int(a), sym.to_int(b))
     return None
 
 
 def _combine_sets(evaluator: Evaluator, op: type[ast.operator], a: SymCollection, b: SymCollection) -> Value:
-    """Evaluate `a op b` for two sets; return None for an operator that sets lack."""
+    """Evaluate `a op b` for two sets; return None for an operator that sets lack.
+
+    A union has the branches of both sets. An intersection or a difference has those of a, with `item in b` or its
+    negation added to their tests.
+    """
     if op is ast.BitOr:
         return SymCollection(a.kind, (*sym.branches(a), *sym.branches(b)))
     if op is ast.BitXor:
         return evaluator.binary(ast.BitOr, evaluator.binary(ast.Sub, a, b), evaluator.binary(ast.Sub, b, a))
     if op is ast.BitAnd:
+        # Python may keep the item of either set, which matters if equal items differ in type, as 1 and True.
         require_one_type(a, b)
         return SymCollection(a.kind, sym.filter_branches(a, lambda item: sym.contains(b, item)))
     if op is ast.Sub:
@@ -108,6 +117,7 @@ def _combine_counters(evaluator: Evaluator, op: str, a: SymCollection, b: SymCol
 
 def builtin_compare(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Value) -> Term:
     """Evaluate the comparison `a op b`."""
+    # Reduce the ten operators to five: ==, in, is, < and <=.
     opposite: dict[Any, Any] = {ast.NotEq: ast.Eq, ast.NotIn: ast.In, ast.IsNot: ast.Is}
     if op in opposite:
         return smt.not_(evaluator.compare(opposite[op], a, b))
@@ -115,6 +125,7 @@ def builtin_compare(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Valu
         return evaluator.compare(ast.Lt if op is ast.Gt else ast.LtE, b, a)
     if op is not ast.Is:
         require_data(sym.tuple_of(a, None if op is ast.In else b), "compared")
+    # A search in a set or a dict hashes the item, which raises for a list. Such code is refused.
     if op is ast.In:
         if sym.is_array(b):
             raise Unsupported("`in` searches an array", "write (array == value).any()")
@@ -138,6 +149,7 @@ def builtin_compare(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Valu
         return smt.and_(sym.subset(a, b), smt.not_(sym.subset(b, a)) if op is ast.Lt else smt.TRUE)
     if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
         a, b = order_key(a), order_key(b)
+    # Lexicographic order: the first unequal items decide; if one side runs out, the lengths do.
     if sym.is_sequence(a) and sym.is_sequence(b) and (a.kind is list) == (b.kind is list):
         if not a.items or not b.items:
             return evaluator.compare(op, smt.constant(len(a.items)), smt.constant(len(b.items)))

@@ -91,7 +91,10 @@ def subset(a: Value, b: Value) -> Term:
 
 
 def has_several(found: Sequence[Branch]) -> Term:
-    """Return the formula "the branches yield at least two items, equal or not"."""
+    """Return the formula "the branches yield at least two items, equal or not".
+
+    Either two different branches each have an item, or one branch has items at two values of its variables.
+    """
     cases = [smt.and_(smt.exists(a.bound, a.test), smt.exists(b.bound, b.test)) for a, b in combinations(found, 2)]
     for a in found:
         b = a.freshen()
@@ -100,7 +103,10 @@ def has_several(found: Sequence[Branch]) -> Term:
 
 
 def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[Term, Value]]:
-    """Return for each branch the formula "an item's key satisfies the test", and that item."""
+    """Return for each branch the formula "an item's key satisfies the test", and that item.
+
+    For the dict `{p: V(p) for p if has(p)}` and the test "the key is k", the result is `[(has(k), (k, V(k)))]`.
+    """
     found = []
     for bound, condition, item, _ in filter_branches(collection, test):
         # The test fixes variables of the branch, as `k == sender` fixes k. The item must need no others.
@@ -155,7 +161,10 @@ def is_optional(value: Value) -> bool:
 
 
 def as_groups(a: Value, b: Value) -> list[Term]:
-    """Convert two sets of processes to groups if one of them already comes from a group; else return an empty list."""
+    """Convert two sets of processes to groups if one of them already comes from a group; else return an empty list.
+
+    Sets that are merged or compared as groups need only an `ite` or an `==` of two terms.
+    """
     is_key = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
     return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if is_key]
 
@@ -173,6 +182,8 @@ def equal(a: Value, b: Value) -> Term:
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return strings_equal(a, b)
     _require_plain_equality(a, b)
+    # A string never equals a number or a collection. Members of an Enum are represented as strings too, but a member of
+    # an IntEnum can equal a number, so that comparison is refused.
     for text, other in ((a, b), (b, a)):
         if isinstance(text, str | SymString) and isinstance(other, Term | SymTuple | SymCollection):
             for word in possible_words(text) if isinstance(other, Term) else ():
@@ -189,7 +200,11 @@ def equal(a: Value, b: Value) -> Term:
 
 
 def _require_plain_equality(a: Value, b: Value) -> None:
-    """Raise Unsupported if `==` depends on more than the formulas know: on identity, or on keys that were only read."""
+    """Raise Unsupported if `==` depends on more than the formulas know: on identity, or on keys that were only read.
+
+    Reading a missing key of a defaultdict inserts it, and `==` on two OrderedDicts compares their order. The formula
+    for `==` covers neither.
+    """
     if any(isinstance(x, SymTuple) and not compares_fields(x) for x in (a, b)):
         what = f"{describe(a)} is compared with {describe(b)} by identity or by __eq__"
         raise Unsupported(what, "compare their fields")

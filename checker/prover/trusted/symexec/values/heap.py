@@ -15,6 +15,10 @@ Where identities are lost, after a loop or between two steps, `Sharing` sums up 
 they may have an object in common; changing one makes the other unreadable. The *ancestors* of a site are the site
 itself and the earlier ones whose objects it may have taken over. A *place* is a text such as "state.M[...]" that says
 where in a value an object lies.
+
+A *branch* is a comprehension `item for bound if test`; a symbolic collection is a union of branches. The *path
+condition* is the formula under which execution reaches the current statement. To *refuse* code is to raise Unsupported,
+so that nothing is proved about it.
 """
 
 from __future__ import annotations
@@ -43,7 +47,11 @@ COPY_ADVICE = "give each place a copy of its own, such as list(V), dict(V) or co
 
 @dataclass(eq=False)
 class Site:
-    """A family of mutable objects, one for each value of the `indexes`. Sites overlap if they share an ancestor."""
+    """A family of mutable objects, one for each value of the `indexes`. Sites overlap if they share an ancestor.
+
+    All objects that a comprehension such as `[[] for p in processes]` creates form one site, with the index p. One
+    formula in p then describes the contents of them all, however many processes there are.
+    """
 
     name: str
     serial: int
@@ -93,7 +101,10 @@ def map_parts(value: Value, change: Callable[[Value, str, Branch | None], Value]
 
 
 def forget_origins(value: Value, origins: tuple[Origin, ...] = ()) -> Value:
-    """Return the value with all its objects new, or else with these `origins`. Constants stay what they are."""
+    """Return the value with all its objects marked as new, or with these `origins` if any are given.
+
+    Objects of the site CONSTANT keep their origin, so that changing them is still refused.
+    """
     value = map_parts(value, lambda part, *_: forget_origins(part, origins))
     if isinstance(value, Unreadable):
         return Unreadable(value.error)
@@ -108,7 +119,11 @@ def as_constant(value: Value) -> Value:
 
 
 def find_objects(value: Value, place: str = "", within: Branch | None = None) -> Iterator[tuple[str, Branch]]:
-    """Yield each occurrence of an object: its place, and a branch whose item is its Origin."""
+    """Yield each occurrence of an object: its place, and a branch whose item is its Origin.
+
+    The branch says for which indexes the occurrence exists. For a matrix M, this yields the place "M" with no bound
+    variable, and the place "M[...]" with one bound variable, the process of the row.
+    """
     bound, test, *_ = within or Branch((), smt.TRUE, None)
     found = [(place, Branch(bound, smt.and_(test, one.test), one)) for one in sym.origins_of(value) if one.site]
 
@@ -171,12 +186,18 @@ class Sharing:
 
 
 def _coincide(a: Branch, b: Branch, is_one_branch: bool) -> Term:
-    """Return the formula "two different occurrences, one from each branch, may be the same object"."""
+    """Return the formula "two different occurrences, one from each branch, may be the same object".
+
+    `is_one_branch` says that a and b are the same branch. Two occurrences then differ only if their bound variables do.
+    The variables are left free: the caller asks whether the formula is false for all their values.
+    """
     if is_one_branch and set(a.bound) <= set(a.item.indexes or ()):  # each item has an object of its own
         return smt.FALSE
     names = {x: smt.fresh(x.sort) for x in b.bound}
     differ = smt.not_(smt.all_equal(a.bound, list(names.values()))) if is_one_branch else smt.TRUE
     both = smt.and_(a.test, smt.substitute(b.test, names), differ)
+    # Indexes of different sites cannot be compared, nor can unknown ones. Assume that the objects may be the same: that
+    # can only make the translation refuse more code.
     if a.item.site is not b.item.site or a.item.indexes is None or b.item.indexes is None:
         return both
     return smt.and_(both, smt.all_equal(a.item.indexes, [smt.substitute(x, names) for x in b.item.indexes]))
@@ -256,7 +277,11 @@ class Heap:
         return {name: value for name, value in variables.items() if name in self.sites}
 
     def resolve(self, value: Value, memory: Variables) -> Value:
-        """Return the value with the current contents of all its objects."""
+        """Return the value with the current contents of all its objects.
+
+        If an object's contents are not known, that part becomes an Unreadable. The error is raised only when code uses
+        the part, so code that ignores it is still accepted.
+        """
         if not isinstance(value, SymTuple | SymCollection | Maybe | Unreadable):
             return value
         origins = sym.origins_of(value)
@@ -276,6 +301,7 @@ class Heap:
         return found
 
     def _has_changed(self, site: Site, memory: Variables) -> bool:
+        """Return whether a slot of the site no longer holds its initial value, or is write-only."""
         return any(memory.get(slot, x) is not x or slot in self.write_only for slot, x in site.initial.items())
 
     def _read(self, origin: Origin, snapshot: Value, memory: Variables) -> Value:
@@ -293,7 +319,11 @@ class Heap:
         return SymTuple(site.record, tuple(parts)) if site.record else parts[0]
 
     def write(self, target: Value, part: int, new: Value, how: str, guard: Term, path: Term, memory: Variables) -> None:
-        """Give slot number `part` of the object `target` a new value, provided that `guard` holds."""
+        """Give slot number `part` of the object `target` a new value, provided that `guard` holds.
+
+        `part` is the position of a record's field, and 0 for a collection. `path` and `how` are only recorded in the
+        Write. The change is refused unless every name of the object will see it.
+        """
         if not (origins := sym.origins_of(target)):
             raise Unsupported(f"{sym.describe(target)} is changed in place", "give it a name first")
         for test, site, indexes in origins:
@@ -306,11 +336,17 @@ class Heap:
             if slot not in memory or site.is_shared or indexes is None or (site.record and slot in self.write_only):
                 name = site.name if site else sym.describe(target)
                 raise Unsupported(f"{name} is changed in place, and another name may refer to it", COPY_ADVICE)
+            # The slot describes all objects of the site. Only the one at `indexes` changes; the others keep their
+            # value.
             applies = smt.and_(guard, test, smt.all_equal(site.indexes, indexes))
             self.set_slot(slot, merge_slot(applies, new, memory[slot]), Write(slot, smt.and_(path, test), how), memory)
 
     def set_slot(self, slot: str, value: Value, write: Write, memory: Variables) -> None:
-        """Store the value, record the change, and make the overlapping sites unreadable."""
+        """Store the value, record the change, and make the overlapping sites unreadable.
+
+        An overlapping site may contain the changed object, but its slots do not show the change. Replacing them with an
+        error ensures that stale contents are never read.
+        """
         site = self.sites[slot]
         others = [x for x in self.slots_in(memory) if not self.sites[x].ancestors.isdisjoint(site.ancestors)]
         for name in others:

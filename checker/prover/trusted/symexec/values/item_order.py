@@ -71,7 +71,10 @@ def last_item(branch: Branch) -> Value:
 
 
 def flatten_branch(outer: Branch) -> list[Branch]:
-    """Turn the branch `row for p if test` into the branches of `x for p if test for x in row`."""
+    """Turn the branch `row for p if test` into the branches of `x for p if test for x in row`.
+
+    The argument's item is itself a collection. The variables of both levels are joined, and so are their tests.
+    """
     return [Branch(outer.bound + b.bound, smt.and_(outer.test, b.test), b.item) for b in sym.branches(outer.item)]
 
 
@@ -119,8 +122,12 @@ class HeadChoices:
         self.made: dict[tuple[object, Term], HeadChoice] = {}
 
     def _head_key(self, branch: Branch, is_least: Term = smt.TRUE) -> tuple[Term, ...]:
-        """Return the values of a branch's variables at its first item, if any; if it is unordered, at any item
-        that `is_least`. Some item must satisfy that."""
+        """Return terms for the values of a branch's variables at its first item.
+
+        The terms are fresh variables, constrained by a `HeadChoice`. They are arbitrary if the branch is empty. If the
+        branch has no order, they select any item that satisfies `is_least`. The caller must ensure that a nonempty
+        branch has such an item; otherwise the constraint would be unsatisfiable, and anything would follow from it.
+        """
         bound, test, _, ahead = branch
         if not bound:
             return ()
@@ -144,7 +151,10 @@ class HeadChoices:
         return self.made[key].names
 
     def least(self, branch: Branch, comes_before: Callable[[Value, Value], Term]) -> tuple[Term, Value]:
-        """Return the formula "the branch has an item", and an item that no other one `comes_before`."""
+        """Return the formula "the branch has an item", and an item that no other one `comes_before`.
+
+        This serves for the top of a heap. `comes_before` must be a strict order, so that such an item exists.
+        """
         if not branch.bound:
             return branch.test, branch.item
         # Fixed names, so that the same heap gets the same formula.

@@ -56,6 +56,7 @@ def merge(test: Term, a: Value, b: Value) -> Value:
     found = _merge_contents(test, a, b)
     if isinstance(found, Maybe) or not (isinstance(found, SymCollection) or origins_of(a) or origins_of(b)):
         return found
+    # A Counter and a plain dict treat a missing key differently, so one value cannot stand for both.
     defaults = {getattr(x, "default", None) for x in (a, b)}
     if len(defaults) > 1:
         raise Unsupported(f"a value is {describe(a)} in one case and {describe(b)} in another", "give it one type")
@@ -94,12 +95,15 @@ def _merge_contents(test: Term, a: Value, b: Value) -> Value:
         return merge_strings(test, a, b)
     if all(type(x) in (str, FormattedString) for x in (a, b)):
         return FormattedString()
+    # An Untracked is a value that the formulas leave out, such as a statistics counter. Merged with another number, it
+    # gives an untracked number.
     counts = [x.fields for x in (a, b) if isinstance(x, Untracked) and x.kind is int]
     if counts and len(counts) + sum(isinstance(x, Term) for x in (a, b)) == 2:
         active_translation().magnitudes.note_stored(magnitudes.UNTRACKED, a, b)
         return Untracked(int, frozenset().union(*counts))
     if (merged := _merge_item_by_item(test, a, b)) is not None:
         return merged
+    # A group is a set of processes as a single term, so one `ite` merges two of them.
     if (groups := as_groups(a, b)) and a.kind is b.kind:
         return group_members(smt.ite(test, *groups), a.kind)
     plain = (tuple, list, *SETS)
@@ -124,7 +128,11 @@ def _merge_item_by_item(test: Term, a: Value, b: Value) -> Value:
 
 
 def _merge_as_union(test: Term, a: Value, b: Value) -> SymCollection:
-    """Merge two collections into one that has the items of a if the test holds, and else those of b."""
+    """Merge two collections into one that has the items of a if the test holds, and else those of b.
+
+    The conditions exclude each other, so the union is exactly one of the two. An order therefore carries over if both
+    sides have it.
+    """
     union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
     if a.kind is not b.kind:
         as_set = all(x.kind in SETS or (isinstance(x, SymTuple) and not x.items) for x in (a, b))

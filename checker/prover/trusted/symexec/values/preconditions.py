@@ -103,7 +103,11 @@ def require_one_type(a: SymCollection, b: SymCollection) -> None:
 
 
 def sortable_condition(items: Value) -> Term:
-    """Return a condition under which comparing any two items of the collection with `<` raises no error."""
+    """Return a condition under which comparing any two items of the collection with `<` raises no error.
+
+    The condition covers all pairs, since it is not known which ones a sort compares. For `(t, packet)` with packets
+    that have no order, it says that two items with the same t have equal packets.
+    """
     branches = list(items.branches if isinstance(items, SymCollection) else sym.branches(items))
     conditions = []
     for i, j in combinations_with_replacement(range(len(branches)), 2):
@@ -131,6 +135,7 @@ def _orderable(a: Value, b: Value) -> Term:
         for x, y in reversed(list(zip(order_key(a).items, order_key(b).items, strict=False))):
             rest = _at_first_difference(x, y, rest)
         return rest
+    # The lengths are unknown, so any item of a may be compared with any item of b.
     may_raise = sym.any_item(a, lambda x: sym.any_item(b, lambda y: smt.not_(_at_first_difference(x, y, smt.TRUE))))
     return smt.not_(may_raise)
 
@@ -149,7 +154,10 @@ def _at_first_difference(x: Value, y: Value, rest: Term) -> Term:
 
 
 def mutable_depth(value: Value) -> int:
-    """Return the deepest nesting level at which the value is mutable; 0 for an immutable value."""
+    """Return the deepest nesting level at which the value is mutable; 0 for an immutable value.
+
+    It is 0 for `(1, 2)`, 1 for `[1, 2]`, and 2 for `([1], 2)`.
+    """
     if isinstance(value, sym.Maybe):
         return mutable_depth(value.value)
     if not isinstance(value, SymTuple | SymCollection):

@@ -170,7 +170,11 @@ class Intrinsic(Opaque):
 
 @dataclass(frozen=True)
 class Untracked(Opaque):
-    """A value of the class `kind` that comes from bookkeeping `fields`. Nothing else is known of it."""
+    """A value of the class `kind` that the formulas leave out. Nothing else is known of it.
+
+    It comes from the bookkeeping `fields`: fields of the state on which no step depends, such as a statistics counter.
+    If `fields` is empty, it comes from a deque with a `maxlen`.
+    """
 
     kind: type
     fields: frozenset[str]
@@ -242,7 +246,10 @@ def origins_of(value: Value) -> tuple[Origin, ...]:
 
 
 def with_origins(value: Value, origins: tuple[Origin, ...], default: Default | None = None) -> Value:
-    """Return the same contents as another object. A `default` makes a dict a Counter or a defaultdict."""
+    """Return the value with the same contents and these `origins`, which say which object it is.
+
+    A `default` makes a dict a Counter or a defaultdict.
+    """
     if origins_of(value) == origins and default is None:
         return value
     # The dataclass is frozen, and its constructor does not take these two fields.
@@ -302,7 +309,11 @@ def is_process_set(value: Value) -> bool:
 
 
 def group_members(group_term: Term, kind: Any = frozenset) -> SymCollection:
-    """Return the processes of a group as a collection."""
+    """Return the processes of a group as a collection.
+
+    A *group* is a set of processes that is represented by a single term. The result is the comprehension `RANK(p) for p
+    if MEMBER(group_term, p)`, where RANK(p) is the number of the process p, from 1 to n.
+    """
     p = smt.fresh(PROCESS)
     return SymCollection(kind, (Branch((p,), MEMBER(group_term, p), smt.RANK(p)),), distinct=True)
 
@@ -313,7 +324,10 @@ def is_a(value: Value, *kinds: Any) -> bool:
 
 
 def describe(value: Value) -> str:
-    """Describe the value's type for an error message, as in "a tuple of length 2". An Unreadable raises its own."""
+    """Describe the value's type for an error message, as in "a tuple of length 2".
+
+    For an Unreadable or an Untracked, raise that value's own error instead, which names the real cause.
+    """
     if isinstance(value, Unreadable):
         raise value.error
     if isinstance(value, Untracked):
@@ -351,7 +365,10 @@ def direct_parts(value: Value) -> tuple[Value, ...]:
 
 
 def map_terms(value: Value, change: Callable[[Term], Term], of_origins: Callable[[Term], Term] | None = None) -> Value:
-    """Return the value with `change` applied to each of its terms; to those of its origins `of_origins`, if given."""
+    """Return the value with `change` applied to each of its terms.
+
+    The terms in its origins get `of_origins` instead, if that is given.
+    """
     if isinstance(value, Term):
         return change(value)
     rename = of_origins or change
@@ -398,7 +415,11 @@ class Mixed:
 
 
 def forget_indexes(value: Value, variables: Sequence[Term]) -> Value:
-    """Return the value without these variables in its origins. Its contents must not mention them."""
+    """Return the value without these variables in its origins. Its contents must not mention them.
+
+    An origin that mentions one of them becomes "some object of this site". The heap refuses to change an object through
+    such an origin.
+    """
     if isinstance(value, Maybe):
         return Maybe(value.test, forget_indexes(value.value, variables))
     if not variables or not isinstance(value, SymTuple | SymCollection | Unreadable):

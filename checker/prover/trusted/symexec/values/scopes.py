@@ -139,6 +139,8 @@ class Slice(Transient):
 
     def items(self) -> SymCollection:
         """Return the items, without their order."""
+        # The process p has the index RANK(p) - 1, so `start <= index < stop` is `start < RANK(p) <= stop`. A negative
+        # end counts from the back, as in Python.
         p = smt.fresh(smt.PROCESS)
         start, stop = (
             smt.ite(smt.lt(end, smt.ZERO), smt.arithmetic("+", smt.PROCESS_COUNT, end), end)
