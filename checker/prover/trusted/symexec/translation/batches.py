@@ -53,6 +53,7 @@ class KeyOrder:
     def __call__(self, *values: Term) -> Term:
         """Return the formula "the item of the first half of the values comes before that of the second half"."""
         first, second = self.key_at(values[: len(self.bound)]), self.key_at(values[len(self.bound) :])
+        # Compare as Python compares tuples: a0 < b0 or (a0 == b0 and (a1 < b1 or ...)), built from the end.
         is_less = smt.FALSE
         for a, b in reversed(list(zip(first, second, strict=True))):
             is_less = smt.or_(smt.lt(a, b), _has_smaller_summands(a, b), smt.and_(smt.eq(a, b), is_less))
@@ -60,7 +61,10 @@ class KeyOrder:
 
 
 def _has_smaller_summands(a: Term, b: Term) -> Term:
-    """Return a formula that implies a < b for sums, as a proper subset has a smaller `len`. Z3 needs this hint."""
+    """Return a formula that implies a < b for sums, as a proper subset has a smaller `len`. Z3 needs this hint.
+
+    The formula says that no summand of a exceeds its counterpart in b, and that at least one is smaller.
+    """
     if a.op != "sum" or a.data != b.data:
         return smt.FALSE
     (bound, small), (others, large) = smt.open_binder(a), smt.open_binder(b)
@@ -127,6 +131,8 @@ class OrderedMessages(Extension):
         variables = {*branch.bound, ME, SENDER, NUMBER, FROM}
         if not all(isinstance(x, Term) and x.sort == smt.INT and _is_fixed_in_call(x, variables) for x in numbers):
             return found
+        # `twin` is a second arbitrary item. If equal keys imply the same item, the keys alone determine the order, and
+        # the order of the input, which `sorted` keeps for ties, is irrelevant.
         order, twin = KeyOrder(branch.bound, numbers), branch.freshen()
         ties = smt.and_(branch.test, twin.test, smt.all_equal(order.key_at(twin.bound), numbers))
         self.evaluator.require(smt.implies(ties, smt.all_equal(branch.bound, twin.bound)), NO_TIES)
@@ -142,6 +148,7 @@ def _with_tuples(step: Value) -> Value:
 
 
 def _has_message(value: Value) -> bool:
+    """Return whether the value is a Message, or a tuple or record with one inside."""
     return sym.is_a(value, Message) or (isinstance(value, SymTuple) and any(map(_has_message, value.items)))
 
 
@@ -154,6 +161,7 @@ def _message_named(key: Value) -> Value:
 
 
 def _is_keyed_by_id(entry: Branch) -> bool:
+    """Return whether these entries of a dict have the form `(process, number): Message`."""
     return sym.is_a(sym.value_of(entry.item), Message) and _message_named(sym.key_of(entry.item)) is not None
 
 
@@ -180,7 +188,11 @@ def _with_keyed_messages(value: Value) -> Value:
 
 
 def translate_batch_method(model: Model, handler: Handler, protocol: SymbolicProtocol) -> Translated:
-    """Translate a method, and require of each state and packet that it makes what `on_track_input` assumes."""
+    """Translate a method, with the order of dicts and of sorted messages kept.
+
+    `on_track_input` assumes that a dict has each message under its own (sender, number). That is justified by
+    induction: it becomes a proof obligation for each state and packet that the method returns.
+    """
     found = translate_method(model, handler, protocol, AppendingLoops(), OrderedMessages())
     ((_, evaluator),) = found
     for move in handler.moves:

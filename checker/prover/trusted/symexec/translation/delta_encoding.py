@@ -144,12 +144,17 @@ class DecodingModel(Model):
         return [self._add_decoded_values(step, state.rebuilt_by) for step in steps]
 
     def _add_decoded_values(self, step: Any, old: tuple[Any, ...]) -> Step:
+        """Attach to each packet the value that its receiver will decode, and remember it for the next packet.
+
+        `old[d - 1]` is the value that process d decodes from the previous copy that this process has sent to it.
+        """
         new = {p.to: self.decode(old[p.to - 1], p, len(old)) for p in step.packets}
         packets = tuple(p._replace(control=ExtendedControl(p.control, new[p.to])) for p in step.packets)
         rebuilt_by = tuple(new.get(d, x) for d, x in enumerate(old, 1))
         return Step(ExtendedState(step.state, rebuilt_by), packets, step.delivered)
 
     def _wrap_steps(self, state: ExtendedState, steps: Steps) -> Steps:
+        """Return the steps of `inner`, each with the unchanged ghost data added to its state."""
         return [step._replace(state=state._replace(state=step.state)) for step in _alternatives(steps)]
 
     def receive(self, state: ExtendedState, packet: Packet) -> Steps:

@@ -131,7 +131,7 @@ class SymbolicProtocol:
     translation: Translation = field(default_factory=Translation, compare=False, repr=False)
 
     def summary(self) -> object:
-        """Return all that the translation of a method depends on."""
+        """Return the inferred facts on which the translation of a method depends, to detect when they stop changing."""
         return self.state, self.control, list(self.signals), self.relays, self.sharing
 
     def handler(self, name: str, kind: int | None = None) -> Handler:

@@ -36,6 +36,8 @@ from .protocol import translate_protocol
 
 FROM_OTHER_PROCESS = "the signal comes from another process"
 ONLY_PACKET_READY = "when a copy is received, no stored entry is ready beside it"
+# Tests whose outcome follows from the assumptions: the sender is another process, no message is addressed to its own
+# sender, and a received message is addressed to its receiver. DEST(s, n, p) says that message n of s is addressed to p.
 _KNOWN_COMPARISONS = {
     smt.eq(SENDER, ME): smt.FALSE, smt.eq(ME, SENDER): smt.FALSE,
     DEST(ME, NUMBER, ME): smt.FALSE, DEST(SENDER, NUMBER, ME): smt.TRUE,
@@ -75,6 +77,7 @@ class _FirstIteration(Extension):
         self._packet: Value = None
 
     def on_execute(self, proceed: Proceed[Flow], node: ast.stmt) -> Flow:
+        """Execute one statement. `while test: body` runs as `if test: body`, followed by the loop itself."""
         if isinstance(node, ast.While) and self._path.forks_here() and not node.orelse and not has_jump(node.body):
             self._in_first_iteration = True
             flow, self._in_first_iteration = (
@@ -100,9 +103,11 @@ class _FirstIteration(Extension):
         return True
 
     def on_head(self, proceed: Proceed[Value], items: Value, alone: bool = False) -> Value:
+        """Evaluate `items[0]`. In the first iteration, a choice among packets gives the new packet."""
         return self._packet if not alone and self._chooses_new_packet(items) else proceed(items, alone)
 
     def on_best_item(self, proceed: Proceed[Value], op: str, items: Value, key: Value) -> Value:
+        """Evaluate `min` or `max`. In the first iteration, a choice among packets gives the new packet."""
         if not self._chooses_new_packet(items):
             return proceed(op, items, key)
         if key is not None:

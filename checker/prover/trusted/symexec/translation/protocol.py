@@ -142,6 +142,7 @@ def _build_transmission(evaluator: Evaluator, protocol: SymbolicProtocol, branch
 
 
 def _build_delivery(evaluator: Evaluator, branch: Branch) -> Branch:
+    """Replace each delivered message by its pair (sender, number), and require that the model has not altered it."""
     with evaluator.assuming(branch.test):
         identity = message_id(item := evaluator.unwrap(branch.item))
         evaluator.require(sym.equal(item, symbolic_message(*identity)), "a delivered message is unchanged")
