@@ -85,7 +85,12 @@ class State:
 
     @contextmanager
     def assuming(self, test: Term, loop: tuple[Term, ...] | None = None) -> Iterator[None]:
-        """Execute the block with `test` added to the path condition; in one more loop, if its variables are given."""
+        """Execute the block with `test` added to the path condition; in one more loop, if its variables are given.
+
+        A loop over an unknown number of items is executed once, for an arbitrary item; `loop` has the variables that
+        stand for that item. An enclosing `try` is not offered the errors inside such a loop, so the proof must show
+        that there are none.
+        """
         before = self.path, self.depth, self.loop_variables
         self.path = smt.and_(self.path, test)
         if loop is not None:
@@ -127,7 +132,11 @@ class State:
 
     @contextmanager
     def read_only(self, reason: str, advice: str = CHANGE_ADVICE) -> Iterator[None]:
-        """Refuse changes of the existing objects in the block, which Python may run at another time, or not once."""
+        """Refuse any change of an existing mutable object in the block.
+
+        This is for code that Python runs later, or more than once, such as a generator. The evaluator runs it once and
+        now, which gives the same result only if it has no side effect. `reason` and `advice` go into the error.
+        """
         heap, before = self.heap, (self.heap.barrier, self.heap.barrier_reason, self.heap.barrier_advice)
         heap.barrier, heap.barrier_reason, heap.barrier_advice = heap.count, reason, advice
         try:
@@ -182,7 +191,11 @@ class State:
 
     @property
     def change_guard(self) -> Term:
-        """The condition of a change that no merge of branches will add, as in `ready and queue.pop(0)`."""
+        """The condition under which a change in place happens, relative to the current statement.
+
+        The variables of an `if` statement are merged afterwards, so a change in its body needs no guard. Nothing is
+        merged inside an expression, so the `pop` in `ready and queue.pop(0)` must carry the path condition itself.
+        """
         return smt.TRUE if self.path is self._statement_path else self.path
 
     @property

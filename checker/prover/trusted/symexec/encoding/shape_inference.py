@@ -86,17 +86,23 @@ def infer_state_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
 
 
 def _make_optional(shape: Shape) -> Fields:
+    """Return the shape of "a value of this shape, or None": a Boolean flag and the value."""
     if has_queue(shape):
         raise Unsupported("a stored value is a queue or None", "write () for none")
     return shape if isinstance(shape, Fields) and shape.kind is sym.Maybe else Fields(sym.Maybe, (Scalar(BOOL), shape))
 
 
 def _variant(kind: type) -> type | None:
+    """Return the `variant` of Entries for a sequence class: None for a tuple, else the class itself."""
     return None if kind is tuple else kind
 
 
 def _entry_shape(item: Value) -> Shape:
-    """Infer the shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
+    """Infer the shape of an entry of a set, a dict or a sorted sequence.
+
+    A frozenset of processes g becomes part of the entry's key if the entry has the form g, (g, x) or ((g, k), x). It is
+    then encoded as a *group*: a set of processes as a single term, which can be the argument of a function.
+    """
     shape, processes, group = infer_shape(item), Entries(frozenset, Scalar(PROCESS)), Scalar(smt.GROUP)
     if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
         return group if shape == processes else shape
@@ -141,7 +147,11 @@ def _is_heap_or_empty(value: Value) -> bool:
 
 
 def join_shapes(a: Shape | None, b: Shape) -> Shape:
-    """Return a shape that covers the values of both. Raises Unsupported if there is none."""
+    """Return a shape that covers the values of both. Raises Unsupported if there is none.
+
+    None for `a` means that no value has been seen yet. For example, None and an integer join to an optional integer,
+    and tuples of lengths 0 and 1 join to a queue.
+    """
     if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
         return a or b
     a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))  # a number that is not fixed after all
@@ -199,7 +209,7 @@ def _join_collections(a: Shape, b: Shape) -> Shape:
 
 
 def _as_queue(sequence: Shape) -> Shape:
-    """Let the shape of a sequence forget its length."""
+    """Turn the shape of a sequence of known length into that of a queue whose item covers all its parts."""
     if not isinstance(sequence, Fields):
         return sequence
     return Entries(tuple, reduce(join_shapes, sequence.parts) if sequence.parts else None, _variant(sequence.kind))

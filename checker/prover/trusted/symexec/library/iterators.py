@@ -104,6 +104,7 @@ def filter_items(evaluator: Evaluator, function: Value, iterable: Value, /) -> V
     """Evaluate `filter(function, iterable)`."""
 
     def passing(item: Value) -> Value:
+        """Return `(item,)` if the item passes the filter, and else `()`."""
         return sym.merge(sym.to_bool(apply_key(evaluator, item, function)), sym.tuple_of(item), EMPTY_TUPLE)
 
     items = iterate(evaluator, iterable)

@@ -59,7 +59,7 @@ def default_value(default: sym.Default) -> Value:
 
 
 def lookup_key(mapping: SymCollection, key: Value) -> list[tuple[Term, Value]]:
-    """Return the cases in which a dict has the key, each with the value."""
+    """Return a pair (condition, value) for each branch of the dict that may have the key."""
     require_hashable(key)
     entries = sym.find_by_key(mapping, lambda item: sym.equal(sym.key_of(item), key))
     return [(test, sym.value_of(item)) for test, item in entries]
@@ -106,7 +106,10 @@ def _key_and_value(evaluator: Evaluator, branch: Branch) -> Branch:
 
 
 def merge_dicts(evaluator: Evaluator, old: SymCollection, new: SymCollection) -> SymCollection:
-    """Evaluate `{**old, **new}`."""
+    """Evaluate `{**old, **new}`.
+
+    The result has the pairs of `new`, and those pairs of `old` whose key is not in `new`.
+    """
     old, new = replace(old), replace(new)  # as plain dicts
     require_one_type(to_set(evaluator, old), to_set(evaluator, new))
     added = tuple(sym.branches(new))
@@ -115,10 +118,13 @@ def merge_dicts(evaluator: Evaluator, old: SymCollection, new: SymCollection) ->
 
 
 def with_all_keys(evaluator: Evaluator, value: Value, is_kept: bool = False) -> Value:
-    """Return a dict as a collection with all its keys; any other value as it is.
+    """Return a dict as a collection of pairs with all its keys; any other value as it is.
 
-    Reading a defaultdict adds a key, and is not modelled as a change. So any key may be there with the default.
-    `is_kept` says that the result replaces the defaultdict's contents.
+    In Python, reading `d[k]` adds the key k to a defaultdict. The formulas do not record that as a change. So wherever
+    the set of keys matters, as in `len(d)`, the result has an unknown set of further keys, each with the default value.
+    A proof then covers whichever keys were really read.
+
+    `is_kept` says that the caller stores the result as the defaultdict's new contents.
     """
     if isinstance(value, SymTuple) and is_dict_record(value.kind):
         pairs = map(sym.tuple_of, field_names(value.kind), value.items)
@@ -148,6 +154,7 @@ def _item_or_default(evaluator: Evaluator, mapping: SymCollection, key: Value) -
         wider = replace(keys, branches=(*keys.branches, Branch((), smt.TRUE, key)))
         if infer_shape(keys) != infer_shape(wider):
             evaluator.require(smt.FALSE, "a defaultdict is read only with the type of keys that are assigned in it")
+        # Python raises RuntimeError if a dict grows while a loop goes through it.
         for site in find_ancestors(mapping) & evaluator.iterated_dicts.keys():
             evaluator.require(
                 sym.contains(evaluator.iterated_dicts[site], key), "reading adds no key to the dict of the loop"

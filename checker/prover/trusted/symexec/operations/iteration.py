@@ -55,7 +55,11 @@ def to_set(evaluator: Evaluator, value: Value, kind: Any = frozenset) -> SymColl
 
 
 def map_items(evaluator: Evaluator, items: Value, change: Callable[[Value], Value]) -> Value:
-    """Return the collection with `change` applied to each item."""
+    """Return the collection with `change` applied to each item.
+
+    `change` runs once for each branch, while Python would run it once for each item. It therefore must not change an
+    existing object.
+    """
     changed = []
     for branch in sym.branches(items):
         with evaluator.assuming(branch.test, branch.bound), evaluator.read_only("in a comprehension"):
@@ -79,6 +83,7 @@ def take_head(evaluator: Evaluator, items: Value, alone: bool = False) -> Value:
     evaluator.require(sym.to_bool(items), "there is a first item")
     if alone or not sym.is_ordered(items):
         evaluator.require(smt.not_(sym.has_several(found)), ONLY_ONE)
+    # In a model with queues, fresh variables stand for the first item (see `values.item_order.HeadChoices`).
     if evaluator.choices:
         with suppress(Unsupported):
             return evaluator.choices.head(found)

@@ -62,9 +62,12 @@ def _call_mutating_method(evaluator: Evaluator, value: Value, name: str, args: l
             for key, item in zip(field_names(other.kind), other.items, strict=True):
                 evaluator.set_item(value, key, item)
             return None
+    # The result of `pop` and `setdefault` depends on whether the key exists. In a defaultdict, that includes the keys
+    # which mere reading has added.
     is_keyed = name in ("pop", "setdefault") and sym.is_a(value, dict)
     before = with_all_keys(evaluator, value, is_kept=True) if is_keyed else value
     set_contents(evaluator, value, after := contents_after(evaluator, before, name, args), name)
+    # `replace` makes a plain dict, so that the look-ups below do not use a Counter's or defaultdict's default.
     if name == "setdefault":
         return evaluator.item(replace(after), args[0])
     if is_keyed and len(args) == 2:
@@ -111,6 +114,7 @@ def delete_item(evaluator: Evaluator, owner: Value, key: Value) -> None:
 def change_collection(evaluator: Evaluator, target: Value, op: type[ast.operator], operand: Value) -> None:
     """Execute `target op= operand` for a list, a deque, a set or a dict."""
     _require_independent(target, operand := evaluator.unwrap(operand))
+    # A loop collects items in the target. One iteration does not see those of the others, so it may only add.
     if isinstance(target, Unreadable):
         target = write_only_contents(evaluator, target)
         if (op, target.kind) not in ((ast.Add, list), (ast.Add, deque), (ast.BitOr, set)):

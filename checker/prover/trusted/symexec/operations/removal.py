@@ -29,7 +29,10 @@ if TYPE_CHECKING:
 
 
 def remove_from_list(evaluator: Evaluator, value: SymCollection, wanted: Value) -> SymCollection:
-    """Python removes the first equal item. The order may be unknown, so the proof must show that there is one."""
+    """Return the list after `value.remove(wanted)`.
+
+    Python removes the first equal item. The order may be unknown, so the proof must show that exactly one is equal.
+    """
     wanted = evaluator.unwrap(wanted)
     has_item = sym.any_item(value, lambda item: bound_equality(item, wanted).surely)
     twice = sym.has_several(sym.filter_branches(value, lambda item: bound_equality(item, wanted).possibly))

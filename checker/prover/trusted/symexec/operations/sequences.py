@@ -38,7 +38,10 @@ def process_with_number(evaluator: Evaluator, number: Term, text: str) -> Term:
 
 
 def process_at(evaluator: Evaluator, index: Value) -> Term:
-    """Return the process that owns this index of a vector."""
+    """Return the process that owns this index of a vector: index i belongs to process i + 1.
+
+    A negative constant counts from the end, as in Python. The proof must show that the index is in range.
+    """
     index = sym.to_int(evaluator.unwrap(index))
     if index.op == "const" and index.data < 0:
         index = smt.plus(smt.PROCESS_COUNT, index.data)
@@ -55,11 +58,13 @@ def _padded_index(evaluator: Evaluator, index: Value) -> tuple[Term, Term]:
 
 
 def _at_padded(evaluator: Evaluator, value: SymCollection, index: Value) -> Value:
+    """Evaluate `value[index]` for a padded vector."""
     is_first, p = _padded_index(evaluator, index)
     return sym.merge(is_first, sym.unpad(value).first, value.at(p))
 
 
 def _constant_index(row: Value, index: Value) -> int:
+    """Return a constant index into a sequence of known length, made nonnegative. Raises Unsupported for others."""
     known = sym.is_sequence(row) and isinstance(index, Term) and index.op == "const"
     if not known or not -len(row.items) <= index.data < len(row.items):
         what = f"{sym.describe(row)} is indexed"
@@ -99,7 +104,13 @@ def slice_sequence(evaluator: Evaluator, value: Value, start: Term | None, stop:
 
 
 def concatenate(evaluator: Evaluator, kind: Any, parts: Sequence[Value]) -> Value:
-    """Concatenate sequences and slices."""
+    """Concatenate sequences and slices.
+
+    The parts are joined from left to right. A `Slice` of a vector collects the single items after it, so that a
+    following slice can complete the pattern `V[:k] + (x,) + V[k + 1:]`. One item before a vector gives a padded vector.
+    Other parts give the union of their items, which has a known order only if both sides have a known length or are
+    queues.
+    """
     result: Value = SymTuple(kind, ())
     for part in parts:
         if isinstance(result, SymTuple) and not result.items:

@@ -71,7 +71,11 @@ def compare_sizes(evaluator: Evaluator, op: type[ast.cmpop], a: Term, b: Term) -
 
 
 def simplify_size(evaluator: Evaluator, size: Term, other: Term) -> Term:
-    """Return a simpler number that compares with `other` as `size` does."""
+    """Return a simpler number that compares with `other` as `size` does.
+
+    Against 0, the size is capped at 1, and against 1 at 2. The comparison has the same result, and the capped size
+    needs only quantifiers and no sum. A term that is not the result of a `len` is returned unchanged.
+    """
     if (items := evaluator.collection_by_size.get(size)) is None:
         return size
     if other is smt.ZERO:

@@ -100,7 +100,11 @@ def _best_of_two(evaluator: Evaluator, op: str, key: Value, a: Value, b: Value) 
 
 
 def find_best_item(evaluator: Evaluator, op: str, items: Value, key: Value) -> Value:
-    """Return the item with the least (min) or the greatest (max) key, comparing tuples lexicographically."""
+    """Return the item with the least (min) or the greatest (max) key, comparing tuples lexicographically.
+
+    Each item is paired with its key, the branches are narrowed to the items with the best key, and the first of these
+    is taken. If their order is unknown, the proof must show that there is only one.
+    """
     keyed = map_items(evaluator, items, lambda x: sym.tuple_of(_require_comparable(apply_key(evaluator, x, key)), x))
     evaluator.require(sortable_condition(map_items(evaluator, keyed, sym.key_of)), COMPARABLE)
     if len({_nesting(sym.key_of(b.item)) for b in sym.branches(keyed)}) > 1:
@@ -135,6 +139,7 @@ def _nesting(value: Value) -> object:
 
 
 def _require_comparable(value: Value) -> Value:
+    """Return the value if it is a number or a tuple that begins with one. Raises Unsupported otherwise."""
     if not leading_numbers(value):
         what = f"max or min is applied to {sym.describe(value)}"
         raise Unsupported(what, "apply it to numbers, as in tuple(map(max, V, W))")
@@ -153,7 +158,11 @@ def _best_number(op: str, branches: list[Branch]) -> Term:
 
 
 def _keep_best(op: str, branches: list[Branch], numbers: Callable[[Branch], list[Term]]) -> list[Branch]:
-    """Restrict the branches to the items whose `numbers` are lexicographically least (min) or greatest (max)."""
+    """Restrict the branches to the items whose `numbers` are lexicographically least (min) or greatest (max).
+
+    Each round fixes one position: it keeps the items with the best first number, then among those the items with the
+    best second number, and so on.
+    """
     if len({len(numbers(b)) for b in branches}) > 1:
         raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
     for i in range(len(numbers(branches[0])) if branches else 0):

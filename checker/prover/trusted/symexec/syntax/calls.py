@@ -94,6 +94,7 @@ def _execute_function(
             evaluator.read_only("in a generator") if is_lazy else nullcontext(),
             evaluator.catching(None) if is_generator else nullcontext(),  # it turns StopIteration into RuntimeError
         ):
+            # With a final `return None`, every path that does not raise ends in an exit.
             _, exits = evaluator.execute_block([*body, ast.copy_location(ast.Return(None), node)])
             if not exits:
                 raise Unsupported("the function always raises an error", "let it return a value")
@@ -101,6 +102,7 @@ def _execute_function(
             is_ambiguous = len(exits) > 1 and isinstance(result, sym.Transient)
             if any(isinstance(x, Closure) for x in components(result)) or is_ambiguous:
                 raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
+            # The local variables end here. Only the slots are merged, so that the caller sees the changed objects.
             merge_branches(evaluator, [(one.test, evaluator.heap.slots_in(one.variables)) for one in exits if caller])
             slots, scope.variables = scope.variables, {}  # a local function must not read them later
         if caller:
@@ -126,6 +128,7 @@ def _require_callable(evaluator: Evaluator, definition: Definition, nodes: Seque
 def _bind_parameters(
     node: Definition, defaults: dict[str, Value], args: list[Value], keywords: Any
 ) -> dict[str, Value]:
+    """Return the value of each parameter, by Python's own rules for matching arguments to a signature."""
     spec = node.args
     if spec.kwarg or any(isinstance(arg, StarArgument) for arg in args):
         raise Unsupported("a function gets an unknown number of arguments", "name each argument")

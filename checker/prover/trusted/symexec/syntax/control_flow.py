@@ -86,6 +86,7 @@ def execute_if(evaluator: Evaluator, test: Term, yes: Sequence[ast.stmt], no: Se
 def execute_while_once(evaluator: Evaluator, node: ast.While) -> Flow:
     """Execute the loop as an `if`, with the proof obligation that there is no second iteration."""
     test = evaluate_condition(evaluator, node.test)
+    # If the loop is certainly entered, nothing is merged, and the variables that its body creates stay defined.
     is_entered = test is not smt.FALSE and is_valid(smt.implies(evaluator.path, test))
     flow = evaluator.execute_if(smt.TRUE if is_entered else test, node.body, [])
     if (again := smt.and_(test, flow.falls_through)) is not smt.FALSE:
@@ -97,7 +98,11 @@ def execute_while_once(evaluator: Evaluator, node: ast.While) -> Flow:
 
 
 def merge_branches(evaluator: Evaluator, ends: list[tuple[Term, Variables]]) -> None:
-    """Merge the variables of several branches, each given with its condition."""
+    """Merge the variables of several branches, each given with its condition.
+
+    A variable that some branch lacks is dropped. One whose values cannot be merged holds the error instead, which is
+    raised only if later code reads the variable.
+    """
     if not ends:
         return
     variables: Variables = {}

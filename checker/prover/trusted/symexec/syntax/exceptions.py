@@ -43,7 +43,10 @@ _EMPTY_CLASS = {
 
 
 class Raised(NamedTuple):
-    """A look-up that raises if `test` holds, and the statements that handle its error."""
+    """A look-up that raises if `test` holds, and the statements that handle its error.
+
+    `first_obligation` is the number of proof obligations that were recorded before the look-up.
+    """
 
     test: Term
     handler: list[ast.stmt]
@@ -54,6 +57,7 @@ def execute_try(evaluator: Evaluator, node: ast.Try) -> Flow:
     """Execute the first statement of the body or a handler, and then the rest of the body in the same way."""
 
     def guarded(body: Sequence[ast.stmt]) -> list[ast.stmt]:
+        """Return `body` inside a `try` with the same handlers; for an empty body, the `else` block."""
         return [_locate(ast.Try(list(body), node.handlers, node.orelse, []), node)] if body else node.orelse
 
     first, *rest = node.body
@@ -69,12 +73,16 @@ def execute_try(evaluator: Evaluator, node: ast.Try) -> Flow:
 
 
 def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.ExceptHandler]) -> list[Raised]:
-    """Return the errors of a statement, or of the test of an `if`, that the handlers catch, in their order."""
+    """Return the errors of a statement, or of the test of an `if`, that the handlers catch, in their order.
+
+    This is the trial: it executes the statement, notes the condition of each error, and undoes the effects.
+    """
     caught = [(_error_classes(evaluator, one), one) for one in handlers]
     scope, before, found = evaluator.scope, dict(evaluator.scope.variables), list[Raised]()
     first_write, entry_path = len(evaluator.heap.writes), evaluator.path
 
     def catch(error: type[Exception], test: Term) -> None:
+        """Note an error, if a handler takes it and the statement has changed no variable and no object so far."""
         handler = next((one for classes, one in caught if issubclass(error, classes)), None)
         is_unchanged = all(scope.variables.get(name) is before.get(name) for name in scope.local_names)
         if handler is None or not is_unchanged or len(evaluator.heap.writes) > first_write:
@@ -95,6 +103,7 @@ def find_raised(evaluator: Evaluator, statement: ast.stmt, handlers: list[ast.Ex
     del evaluator.heap.writes[first_write:]
     # The second execution records the later obligations again, for the case that no error has come before.
     del evaluator.obligations[found[-1].first_obligation if found else len(evaluator.obligations) :]
+    # Python does not reach the code after a caught error, so its obligations need to hold only without that error.
     for one in found:
         later = evaluator.obligations[one.first_obligation :]
         evaluator.obligations[one.first_obligation :] = [
@@ -111,6 +120,7 @@ def _offer_error(evaluator: Evaluator, name: ast.expr, args: list[ast.expr]) -> 
 
 
 def _error_classes(evaluator: Evaluator, handler: ast.ExceptHandler) -> tuple[type, ...]:
+    """Return the exception classes that an `except` clause catches."""
     with evaluator.read_only("where the errors to be caught are named"):
         named: Value = evaluator.evaluate(handler.type) if handler.type else BaseException
     classes = named.items if isinstance(named, SymTuple) and named.kind is tuple else (named,)
