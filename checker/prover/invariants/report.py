@@ -24,7 +24,7 @@ from ..trusted.assumptions import (
     GENERAL_HYPOTHESES,
 )
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
-from ..trusted.theories.theory import LIVENESS, SYSTEM, Conjunct
+from ..trusted.theories.theory import LIVENESS, REQUIRED, SYSTEM, Conjunct
 
 if TYPE_CHECKING:
     from .outcome import Outcome
@@ -35,6 +35,10 @@ HEADINGS = {
     SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
     SYSTEM: "in the whole system (q, e and r are processes, _ is some value; k and d differ unless they are compared)",
 }
+COMMON_NOTES = {
+    REQUIRED: f'a message to d is "{REQUIRED}" until its delivery at d, or a later message to d, is in the causal past'
+}
+"""The footnotes that any proof may need, by the term that each explains. A strategy adds its own `notes`."""
 MAX_LOST_SHOWN = 3
 INTERNAL_ERROR = "this is a fault of precede: please report it"
 
@@ -46,9 +50,9 @@ def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str
     for holder, heading in HEADINGS.items():
         if texts := [f"    {conjunct.text}" for conjunct in conjuncts if conjunct.holder == holder]:
             yield from (f"  {heading}", *texts)
-    yield from (f"  {note}" for word, note in notes.items() if any(word in conjunct.text for conjunct in conjuncts))
-    if any("required" in conjunct.text for conjunct in conjuncts):
-        yield '  a message to d is "required" until its delivery at d, or a later message to d, is in the causal past'
+    for term, note in (notes | COMMON_NOTES).items():  # a term is explained only if it has been printed
+        if any(term in conjunct.text for conjunct in conjuncts):
+            yield f"  {note}"
 
 
 def format_report(outcome: Outcome) -> Iterator[str | Text]:

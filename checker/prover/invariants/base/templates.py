@@ -38,6 +38,7 @@ from ...trusted.theories.base.axioms import (
     within,
 )
 from ...trusted.theories.slots import Slot
+from ...trusted.theories.theory import REQUIRED
 
 PASTS = {
     STATE: {"known": STATE_PAST},
@@ -96,7 +97,7 @@ def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
         latest = past.latest(k, d)
         required = and_(smt.lt(past.seen(k, d), latest), smt.lt(past.covered(k, d), latest))
         unseen = smt.lt(past.seen(k, d), latest)
-        for when, words in ((required, "is required"), (unseen, "is not known to be delivered")):
+        for when, words in ((required, f"is {REQUIRED}"), (unseen, "is not known to be delivered")):
             text = f"the latest {word} message of {k_name} to {d_name}, if that {words}"
             yield Template(latest, f"the number of {text}", when)
             yield Template(COUNT_TO(k, past.known(k), d), f"the position in its channel of {text}", when)
@@ -240,10 +241,10 @@ def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, message_name: 
     yield Template(
         past.pending(k, t, d), f"{message_name} is {word}, goes to {d_name}, and is not known to be delivered there"
     )
-    yield Template(past.required(k, t, d), f"{message_name} is required for {d_name}")
+    yield Template(past.required(k, t, d), f"{message_name} is {REQUIRED} for {d_name}")
     if slot.holder == CONTROL:
         required_by_third_party = and_(past.required(k, t, d), not_(DEST(SENDER, NUMBER, d)))
-        yield Template(required_on_copy(k, t, d), f"{message_name} is required on this copy for {d_name}")
+        yield Template(required_on_copy(k, t, d), f"{message_name} is {REQUIRED} on this copy for {d_name}")
         yield Template(
-            required_by_third_party, f"{message_name} is required for {d_name}, to which the message does not go"
+            required_by_third_party, f"{message_name} is {REQUIRED} for {d_name}, to which the message does not go"
         )

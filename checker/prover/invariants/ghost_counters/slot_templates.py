@@ -58,6 +58,9 @@ from ...trusted.theories.ghost_counters.axioms import (
 from ...trusted.theories.slots import Slot
 from ..base.templates import Template
 
+PACKET = "packet"
+"""A term in the texts of the templates, which the report explains in a footnote."""
+
 
 def entry_templates(slot: Slot) -> Iterator[list[Template]]:
     """Yield templates for a set of delivered or own messages, in groups of which one template is enough."""
@@ -123,7 +126,7 @@ class SlotTemplates:
     def _monotone_counters(self, counters: Snapshot, when: str) -> Iterator[Template]:
         """Yield the counters that only grow."""
         for (a, a_name), (b, b_name) in self.process_pairs:
-            yield Template(counters.packets(a, b), f"the count of packets from {a_name} to {b_name} {when}")
+            yield Template(counters.packets(a, b), f"the count of {PACKET}s from {a_name} to {b_name} {when}")
         if self.has_token:
             yield Template(counters.messages(), f"the count of all messages sent {when}")
             for a, a_name in self.slot.processes.items():
@@ -138,7 +141,7 @@ class SlotTemplates:
         when, counters = next(iter(self.snapshots.items()))
         processes = self.slot.processes.items()
         if self.holder == SIGNAL:
-            yield Template(smt.plus(counters.packets(SENDER, TO), 1), "its place among the packets of its channel")
+            yield Template(smt.plus(counters.packets(SENDER, TO), 1), f"its place among the {PACKET}s of its channel")
         # Each is (numbering, the arguments that select its latest message, words for the destination).
         numberings = [(AMONG_ALL, [counters.messages()], "")]
         numberings += [(AMONG_ADDRESSED, [counters.addressed(a), a], f" to {a_name}") for a, a_name in processes]
@@ -194,7 +197,7 @@ class SlotTemplates:
                 is_covered = or_(exists([a], in_past), smt.substitute(in_past, {a: self.owner}))
                 pending = and_(DEST(k, t, b), le(t, counters.known(self.owner, k)), smt.lt(counters.known(b, k), t))
                 text = f"each {self.past_adjective} message to {b_name} is delivered, or for some {a_name} it is in "
-                text += f"the past of packet number {name} from {a_name} to {b_name}"
+                text += f"the past of {PACKET} number {name} from {a_name} to {b_name}"
                 yield Template(forall([k, t], implies(pending, is_covered)), text)
         if self.holder == STATE:
             yield from self._delivery_templates(stored, name, axes)
@@ -213,7 +216,7 @@ class SlotTemplates:
         """Yield guesses that x measures progress, such as "ME has taken exactly the first x packets from a"."""
         if len(axes) == 1:
             for a, a_name in axes.items():
-                text = f"the first {name} packets from {a_name}"
+                text = f"the first {name} {PACKET}s from {a_name}"
                 yield Template(forall([u], eq(TAKEN(a, u), within(u, x))), f"it has taken exactly {text}")
                 in_past = and_(DEST(k, t, ME), le(u, x), le(t, PACKET_PAST(a, ME, u, k)))
                 text = f"it has delivered the messages to it in the pasts of {text}"

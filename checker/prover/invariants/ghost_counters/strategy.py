@@ -43,9 +43,10 @@ from ..network.exploration import explore_levels
 from ..network.observer import Observer
 from ..network.sampling import COMPARED_RUNS, random_events
 from .sampling import GhostObserver, sample_with_counters
+from .slot_templates import PACKET
 from .templates import GhostCandidateGenerator
 
-NOTES = {"packet": 'a "packet" is a copy or a signal; its past is that of its sender, with its own message'}
+NOTES = {PACKET: f'a "{PACKET}" is a copy or a signal; its past is that of its sender, with its own message'}
 
 
 class _GhostSearch(InvariantSearch):

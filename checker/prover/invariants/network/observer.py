@@ -35,6 +35,7 @@ from precede.models import Message, Packet
 from ...trusted.smt import terms as smt
 from ...trusted.smt.evaluation import Interpretation, Tables
 from ...trusted.smt.terms import DEST, PROCESS
+from ...trusted.symexec.encoding.cells import NO_REPEATED_ENTRY, ONE_ENTRY_PER_KEY
 from ...trusted.symexec.encoding.concrete import entry_key, has_shape, integers_in, tabulate
 from ...trusted.symexec.encoding.shapes import Entries
 from ...trusted.symexec.errors import NO_REWRITE, Unsupported
@@ -57,8 +58,8 @@ ADVICE = dict.fromkeys((ONE_DELIVERY, DELIVERS_OWN_PACKET, ONE_ITERATION), ONE_B
     KEY_IS_NUMBER: "write the key as (message.sender, message.number)",
     NO_TIES: "begin each entry with (priority, message.sender, message.number)",
     ONLY_ONE: "choose the item with min(...), by a key that differs for all items",
-    "two entries with the same key are equal": "let (message.sender, message.number) be a part of each entry or key",
-    "no two entries of a stored tuple have the same numbers": "put the message into each entry, or keep a Counter",
+    ONE_ENTRY_PER_KEY: "let (message.sender, message.number) be a part of each entry or key",
+    NO_REPEATED_ENTRY: "put the message into each entry, or keep a Counter",
 }
 """What to write instead, for each condition that the theory needs. No rewrite is known for the others."""
 

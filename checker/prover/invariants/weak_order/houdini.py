@@ -37,14 +37,14 @@ from ..base.houdini import InvariantSearch
 from .event_graph import EventGraph
 from .interpretations import InterpretationBuilder
 from .sampling import WeakSamples
-from .templates import WeakTemplates, dependency_candidates
+from .templates import AWAITED, OUTSTANDING, WeakTemplates, dependency_candidates
 
 MAX_PLANS = 4
 """The number of plans that fit the samples and are compared by their candidates."""
 FURTHER_SEEDS, RETRIED_LIMIT = 3, RESOURCE_LIMITS[-2]
 """How many more seeds a condition gets after the usual attempts, and with which resource limit."""
 OUTSTANDING_NOTE = (
-    'a message is "outstanding" at d until it is known to be delivered there, or a message to d waits for it'
+    f'a message is "{OUTSTANDING}" at d until it is known to be delivered there, or a message to d waits for it'
 )
 
 
@@ -137,10 +137,10 @@ class WeakSearch(InvariantSearch):
                 events.append(f"each {name}")
             elif test is not smt.FALSE:
                 events.append(f"each {name} of a process i with {' '.join(words)}")
-        awaited = 'the messages in the causal past of a known barrier are "awaited"'
+        awaited = f'the messages in the causal past of a known barrier are "{AWAITED}"'
         if at_sender:
             awaited += "; so is its own message" if at_receiver else "; so is its own message, at its sender"
-        return {"awaited": f"{awaited}\n  a barrier is {', and '.join(events)}", "outstanding": OUTSTANDING_NOTE}
+        return {AWAITED: f"{awaited}\n  a barrier is {', and '.join(events)}", OUTSTANDING: OUTSTANDING_NOTE}
 
 
 def _count_exact_slots(generators: Sequence[CandidateGenerator]) -> int:

@@ -48,6 +48,9 @@ from ..base.templates import Template
 from .barriers import find_predicates
 
 OWNERS = {STATE: ME, CONTROL: SENDER}
+# Terms in the texts of the templates, which the report explains in footnotes.
+AWAITED = "awaited"
+OUTSTANDING = "outstanding"
 
 
 class WeakTemplates:
@@ -66,7 +69,7 @@ class WeakTemplates:
             self.views = {"earlier": COPY_VIEW, "earlier or present": COPY_VIEW.after_send(SENDER)}
         self.has_barriers = plan.barriers != Barriers()
         self.pasts: dict[str, weak.PastCounters] = {word: view.past for word, view in self.views.items()}
-        self.pasts |= {"awaited": self.view.awaited} if self.has_barriers else {}
+        self.pasts |= {AWAITED: self.view.awaited} if self.has_barriers else {}
         self.process_pairs = list(permutations(slot.processes.items(), 2))
 
     def __iter__(self) -> Iterator[Template]:
@@ -119,7 +122,7 @@ class WeakTemplates:
                     rest = smt.arithmetic(
                         "-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d)
                     )
-                    yield Template(rest, f"the count of {word} messages of {k_name} to {d_name} that are not awaited")
+                    yield Template(rest, f"the count of {word} messages of {k_name} to {d_name} that are not {AWAITED}")
             for u, text in self._dependent_events():
                 yield Template(
                     HIGHEST_TO(self.owner, u, k, d), f"the latest message of {k_name} to {d_name} that {text}"
@@ -168,11 +171,11 @@ class WeakTemplates:
             yield Template(past.has_message_to(k, t, d), f"{message_name} is {word} and goes to {d_name}")
             if self.has_barriers and self.plan.in_order:
                 yield Template(
-                    past.outstanding(k, t, d), f"{message_name} is outstanding at {d_name} among the {word} messages"
+                    past.outstanding(k, t, d), f"{message_name} is {OUTSTANDING} at {d_name} among the {word} messages"
                 )
             if self.has_barriers and past is not self.view.awaited:
                 is_not_awaited = and_(past.has_message_to(k, t, d), lt(self.view.awaited.known(k), t))
-                yield Template(is_not_awaited, f"{message_name} is {word}, goes to {d_name}, and is not awaited")
+                yield Template(is_not_awaited, f"{message_name} is {word}, goes to {d_name}, and is not {AWAITED}")
         for u, text in self._dependent_events():
             if u is not t:
                 yield Template(
@@ -198,7 +201,7 @@ def dependency_candidates(
         if holder == CONTROL and indices and barriers.at_receiver:
             view = view.after_send(SENDER).after_barrier(IS_BARRIER)
         is_awaited = le(HIGHEST(q, u, k), view.awaited.known(k))
-        text, variables = f"{text} only on awaited messages", [*indices, u, k]
+        text, variables = f"{text} only on {AWAITED} messages", [*indices, u, k]
         cases = (is_awaited, ""), (smt.or_(eq(k, q), is_awaited), ", and on messages of its own process")
         return [Conjunct(holder, smt.forall(variables, smt.implies(test, x)), text + suffix) for x, suffix in cases]
 

@@ -61,6 +61,8 @@ TIMELESS_SYMBOLS = frozenset({
     axioms.CLOCK, axioms.LATEST, axioms.COUNT_TO, axioms.LATEST_IN, axioms.COUNT_IN,
 })  # fmt: skip
 """The functions that describe the run as a whole, and so have the same values before and after each step."""
+REQUIRED = "required"
+"""The term, in the text of a conjunct, for what `SymbolicPast.required` defines. The report explains it."""
 LIVENESS = ("Delivery", "Agreement")
 WAITS_LONG_ENOUGH = "a copy waits as long as causal order demands"
 WAITS_NO_LONGER = "a copy waits no longer than causal order demands"

@@ -50,7 +50,7 @@ from ..symexec.values import Branch, SymCollection, SymTuple, Value
 from ..symexec.values.constants import to_symbolic
 from ..symexec.values.scopes import BoundMethod
 from .base.axioms import CLOCK, COPY_PAST, STATE_PAST, required_on_copy, within
-from .theory import Conjunct
+from .theory import REQUIRED, Conjunct
 
 PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
 
@@ -191,7 +191,7 @@ def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicPr
             evaluator = Evaluator(algorithm.translation, [PastArgument()])
             asserted = to_set(evaluator, evaluator.call(evaluator.attribute(model, name), [argument], {}))
             is_exact = sym.equal(asserted, facts_where(required))
-            found.append(_build_conjunct(evaluator, holder, is_exact, f"{name} are the required facts"))
+            found.append(_build_conjunct(evaluator, holder, is_exact, f"{name} are the {REQUIRED} facts"))
     return found
 
 

@@ -46,6 +46,10 @@ from .shapes import (
 Require = Callable[[Term, str], None]
 """A callback that records a proof obligation, with its description."""
 
+# Obligations for which other modules have advice.
+ONE_ENTRY_PER_KEY = "two entries with the same key are equal"
+NO_REPEATED_ENTRY = "no two entries of a stored tuple have the same numbers"
+
 
 @dataclass(frozen=True)
 class Cell:
@@ -100,7 +104,7 @@ def to_cells(
         # A predicate on keys cannot count, so it encodes a sequence exactly only if no key occurs twice.
         if shape.kind in (tuple, sorted, AnyOrder):
             twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
-            require(smt.not_(smt.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
+            require(smt.not_(smt.and_(present, twice)), NO_REPEATED_ENTRY)
         if has_order(shape):
             yield _order_cell(shape, value or sym.tuple_of(), order_symbol(shape, path))
 
@@ -135,7 +139,7 @@ def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], req
         are_equal = smt.FALSE
         with suppress(Unsupported):  # objects that `==` does not compare by their contents must exclude each other
             are_equal = sym.equal(a, b)
-        require(smt.implies(smt.and_(one, other), are_equal), "two entries with the same key are equal")
+        require(smt.implies(smt.and_(one, other), are_equal), ONE_ENTRY_PER_KEY)
     return smt.or_(*(test for test, _ in cases)), sym.merge_cases(cases) if cases else None
 
 
@@ -150,7 +154,7 @@ def _make_unique(branch: Branch, require: Require) -> Branch:
     if [x.sort for x in unsolved] != [INT] or not any(unsolved[0] in term.free for term in sym.terms_of(item)):
         return branch
     greatest = smt.greatest(unsolved[0], test)
-    require(smt.implies(test, smt.eq(unsolved[0], greatest)), "two entries with the same key are equal")
+    require(smt.implies(test, smt.eq(unsolved[0], greatest)), ONE_ENTRY_PER_KEY)
     return Branch((), smt.exists(unsolved, test), sym.substitute(item, {unsolved[0]: greatest}))
 
 
