@@ -1,8 +1,17 @@
-"""Bounded model checking with Z3: search all runs of at most K steps for a violation, and report the result.
+"""Runs `precede check --engine z3`: bounded model checking of all runs of at most K steps.
 
-The formulas come from `precede.proofs.bounded`. Each counterexample of Z3 is replayed on the Python model and checked
-again, so a disagreement between the formulas and the model raises an error. A reading is one interpretation of an
-ambiguous step of a paper; under GK-9b a receipt also chooses its dependency.
+The formulas are not translated from the Python model. They are written by hand, for a few built-in algorithms, in
+`precede.proofs.bounded`, which also searches. `check_bounded` starts that search and gets one `Finding` for each
+property. It replays each of Z3's counterexamples on the Python model, so a run that the model cannot take, or that
+violates nothing, raises an error. `BoundedResult` turns the findings into verdicts, and `BoundedReport` prints them.
+
+Terms:
+
+- `ModelCalls` is the loaded Python model, and `Bounds` gives the number of processes, the kind of channel and so on.
+- A *schedule* is a list of events, and a `Trace` is a schedule with its recorded states, which a user can replay.
+- A `Transit` is a packet in a channel. A *signal* is a control message, such as an acknowledgement.
+- A *reading* is one interpretation of an ambiguous step of a paper, and has an id such as GK-9b.
+- A property holds *vacuously* if no run has the events that it speaks of. Its verdict is then "incomplete".
 """
 
 from __future__ import annotations
@@ -73,7 +82,7 @@ class BoundedResult:
         return next((kind for kind in required if kind not in finding.happens), None)
 
     def count_evaluated(self, finding: Finding) -> int:
-        """Return the number of runs that Z3 has shown in which the property could fail. It looks for only one."""
+        """Return 1 if Z3 has found a run with the events that the property speaks of, and 0 if it has found none."""
         return 1 if finding.is_violated or self._missing_event(finding) is None else 0
 
     def _decide(self, finding: Finding) -> CheckedVerdict:
@@ -183,7 +192,7 @@ def build_counterexample(calls: ModelCalls, bounds: Bounds, finding: Finding) ->
     except AssertionError as error:
         raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model: {error}") from error
     trace = record_schedule(calls, bounds, finding.name, example)
-    if replay(trace).violation != "there":
+    if replay(trace).violation != "there":  # "there": the replay ends in the recorded violation
         raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model")
     return example
 
@@ -209,11 +218,13 @@ def _to_event(run: Run, step: FoundStep, transmitted: Sequence[tuple[Transit, ..
     """Convert one of Z3's steps to an event; `transmitted` has the packets of each earlier step."""
     if step.kind == "send":
         return SendEvent(step.process, step.dests, step.depends_on)
+    # Z3 names a received packet by the step that transmitted it, counted from 1.
     matching = [t for t in transmitted[step.taken_from - 1] if t.packet.to == step.process]
     matching = [t for t in matching if (t.message is None) == (step.kind == "signal")]
     if not matching:
         raise ImpossibleStep(f"process {step.process} receives what step {step.taken_from} does not transmit")
     transit = matching[0]
+    # Under the reading GK-9b (Gambhire and Kshemkalyani), a receipt chooses the earlier event on which it depends.
     alternative = step.depends_on if run.calls.loaded.readings.get("GK-9") == "b" else 0
     if run.is_short:
         return ReceiveEvent(step.process, transit.message, alternative)

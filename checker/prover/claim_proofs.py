@@ -1,5 +1,16 @@
-"""Runs the hand-written proofs of the papers' claims (`precede prove CLAIM...`), and reports them as text and JSON. A
-claim is a statement of a paper, with an id such as KS-33; `precede.proofs.catalog` lists them."""
+"""Runs `precede prove CLAIM...`: checks the hand-written proofs of statements from the papers, and reports on them.
+
+The proofs are Z3 formulas in `precede.proofs`; no Python model is translated. A caller creates `ClaimProofs` with the
+ids, calls `run`, and then reads `lines` or `as_json`.
+
+Terms:
+
+- A *claim* is a statement of a paper, with an id such as KS-33. `precede.proofs.catalog` has a `Theorem` for each.
+- A *condition* is a verification condition: hypotheses and a goal. Z3 checks it with each of several random *seeds*.
+- A claim is *proved*, *refuted* (shown to be false) or *open* (neither). A refuted claim may have a *repair*, a
+  corrected statement that is proved in its place.
+- An argument *on paper* is a part of a proof that Z3 does not check.
+"""
 
 from __future__ import annotations
 
@@ -119,7 +130,7 @@ class ClaimProofs(JobResult):
                     yield f"  proved instead: {claim.repaired}"
                 if claim.id in self._counterexamples:
                     yield f"  the run: precede trace show {self._counterexamples[claim.id]}"
-            # `proofs` cannot import the shared rule, so it leaves such a claim open by itself. This says why.
+            # A claim without any condition is open, since nothing was checked. `require_evidence` words that reason.
             evidence = require_evidence(
                 Verdict.PROVED, proof.evaluated, reason="it has no verification conditions", remedy="state some"
             )
@@ -172,11 +183,13 @@ def describe_claim(claim: Theorem, with_formulas: bool = False) -> Iterator[str]
     if claim.formula:
         yield f"  the formula says: {claim.formula}"
     yield f"  stated in {_format_path(module.__file__ or '')}"
+    # Each section is (title, the function that defines it, its formulas with their names).
     sections: list[tuple[str, Any, list[tuple[str, Any]]]] = []
     if claim.refutation:
         refuted = [(c.name, c.goal) for c in claim.refutation.conditions()]
         sections.append(("conditions to refute", claim.refutation.conditions, refuted))
     sections.append(("conditions to prove", claim.conditions, [(c.name, c.goal) for c in claim.conditions(ALL_STEPS)]))
+    # The facts about causal pasts that the invariants share are only counted, unless the formulas are asked for.
     hidden = {} if with_formulas else dict(some_pasts().facts())
     for system in claim.rests_on:
         facts = system.invariant(system.state)

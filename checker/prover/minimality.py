@@ -1,12 +1,21 @@
-"""Checks that a model's control information is minimal, in every state and copy that is reachable within a bound.
+"""Runs `precede minimal`: checks that a model stores and sends no more and no less than causal order needs.
 
-This tests Theorem 2 of Kshemkalyani and Singhal (claim KS-33) fact by fact. A *fact* ((k, t), d) says that message t of
-k must still reach d; a *holder* is a process state or a copy (a message to one destination).
+This tests Theorem 2 of Kshemkalyani and Singhal (claim KS-33) within a bound. `check_minimality` has three stages:
 
-Each holder's causal past becomes a run of its own, a `Cut`. `precede.proofs.minimality.minimal_facts` finds the
-smallest sufficient set of facts for it by optimisation, without knowing the model or the definition of the required
-facts. That set is then compared with both. A set is *sufficient* if no continuation (further sends and deliveries)
-can violate causal order when the holder has only these facts.
+1. The model checker explores all runs, and a `Recorder` collects each holder with its facts and its causal past.
+2. Holders whose pasts differ only in the numbers of the processes are grouped, so that Z3 is asked once for them all.
+3. For each past, Z3 finds the smallest sufficient set of facts (`precede.proofs.minimality.minimal_facts`), without
+   knowing the model or the paper's rule. That set is compared with the model's facts, and with the required ones.
+
+Terms:
+
+- A *fact* ((k, t), d) says that message t of process k must still reach process d.
+- A *holder* of facts is the state of a process, or a *copy*: a message on its way to one destination.
+- A `Cut` is the causal past of a holder as a run of its own. A *continuation* adds sends and deliveries to it.
+- A set of facts is *sufficient* if no continuation can violate causal order when the holder has only these facts.
+- The *required* facts are those that the paper's rule tells a holder to keep.
+- A model is *direct* if it has no buffers, relays or control messages. Under a *semantic* order, only messages that
+  depend on each other are ordered.
 """
 
 from __future__ import annotations
@@ -65,13 +74,14 @@ __all__ = [
 
 
 class Recorder:
-    """Properties that always hold, and record every state and copy with its past."""
+    """Collects every state and copy with its past. The model checker calls it as two properties that always hold."""
 
     def __init__(self, calls: ModelCalls) -> None:
         self.calls = calls
         self.found: dict[HolderFacts, None] = {}
         """The recorded states and copies, in the order in which they are reached."""
         self.disordered = 0
+        """How many holders were skipped because their past already violates causal order."""
         state = frozenset({"process", "state", "past"})
         packet = frozenset({"packet", "past"})
         self.properties = (

@@ -1,12 +1,18 @@
-"""Builds the traces that refute false statements (*claims*) of the papers, so that the user can replay them.
+"""Builds a counterexample to a false statement of a paper, as a trace that the user can replay.
 
-A refutation in `precede.proofs` is a formula that Z3 satisfies. If Z3's solution is itself a run of the algorithm, this
-module executes that run on the Python model. Otherwise it takes the shortest counterexample that `precede check` finds
-with the arguments that the refutation names. Either way, it replays the trace and confirms that the claim is false at
-its end.
+`precede.proofs` refutes such a statement, or *claim*, by a formula that Z3 satisfies. `build_refutation_trace` turns
+that into a run of the Python model. If Z3's solution is itself a run, it executes that run. Otherwise it takes the
+shortest counterexample that `precede check` finds with the arguments that the refutation names. Either way, it replays
+the trace and confirms that the claim is false at its end.
 
-A *reading* is one interpretation of an ambiguous step of a paper. Under the reading GK-9b of Gambhire and
-Kshemkalyani's algorithm, a receipt chooses the earlier event on which it depends.
+Terms:
+
+- A `Problem` is a model with bounds and properties. A claim that is no built-in property is a `UserProperty`.
+- A *schedule* is a list of events, and a `Trace` is a schedule with its recorded states.
+- A *copy* is a message on its way to one destination.
+- Under *semantic order*, a message waits only for those on which it depends, and not for its whole causal past.
+- A *reading* is one interpretation of an ambiguous step of a paper. Under the reading GK-9b of Gambhire and
+  Kshemkalyani's algorithm, a receipt chooses the earlier event on which it depends.
 """
 
 from __future__ import annotations
@@ -104,6 +110,7 @@ def replays_violation(trace: Trace) -> bool:
     replayed = replay(trace)
     if not replayed.same or trace.violation is None:
         return False
+    # "there": the replay found the violation again. "not judged": it did not evaluate the claim, so that is done here.
     return replayed.violation == "there" or (replayed.violation == "not judged" and not claim_holds(trace))
 
 

@@ -1,4 +1,11 @@
-"""Exports verification conditions as SMT-LIB 2 files, so that another solver can check a proof."""
+"""Exports verification conditions as SMT-LIB 2 files (`precede prove --smt2`), so that another solver can check them.
+
+A condition has hypotheses and a goal. Its file, such as `0001-name.smt2`, asserts the hypotheses and the negated goal,
+so `unsat` confirms it. `write_queries` writes one file for each `Query`. Conditions come from two sources:
+
+- The hand-written proofs of *claims*, which are statements of the papers, use Z3's own formulas: see `claim_queries`.
+- The proofs about a Python model use precede's `Term` (trusted/smt/terms.py): see `render_terms`.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +26,7 @@ from .trusted.smt.terms import Symbol, Term, not_
 
 HEADER = "; A verification condition of precede: the hypotheses and the negated goal. It is valid if they are unsat.\n"
 STATUS = {"proved": "unsat", "refuted": "sat", "open": "unknown"}
+"""For each verdict on a condition, the answer that a solver is expected to give for its file."""
 
 
 class Query(NamedTuple):
@@ -67,6 +75,7 @@ def write_queries(queries: Iterable[Query], folder: Path) -> list[Path]:
 
 
 def _remove_export(folder: Path) -> None:
+    """Delete the files of an earlier export, which are recognised by their numbered names and by HEADER."""
     try:
         for path in folder.glob("[0-9][0-9][0-9][0-9]*-*.smt2"):
             if path.is_file() and path.read_bytes().startswith(HEADER.encode()):
@@ -99,15 +108,18 @@ def claim_queries(decided: Iterable[tuple[Condition, str]]) -> Iterator[Query]:
 
 
 def _render_formulas(condition: Condition) -> str:
+    """Return the declarations and assertions of a condition that consists of Z3's own formulas."""
     solver = z3.Solver()
     solver.add(*condition.hypotheses, z3.Not(condition.goal))
     lines = solver.to_smt2().splitlines()
     text = "\n".join(line for line in lines if not line.startswith((";", "(set-info", "(check-sat")))
-    # Z3 prints a name such as M' without the quotes that the standard requires.
+    # Z3 prints a name such as M' without the quotes that the standard requires. Write |M'|, unless it is quoted.
     return re.sub(r"\|[^|]*\||([^\s()|']+'[^\s()|]*)", lambda found: f"|{found[1]}|" if found[1] else found[0], text)
 
 
 class _AnnotatedScript(Script):
+    """An SMT-LIB script that can say what its generated names stand for."""
+
     def legend(self) -> Iterator[str]:
         """Yield a comment for each numbered name that stands for a symbol of the model or of the theory."""
         for (_, _, data), name in self._names.items():

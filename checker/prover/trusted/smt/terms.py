@@ -1,12 +1,16 @@
-"""SMT terms over Booleans, integers and processes, with constructors that simplify.
-
-Terms are hash-consed: equal terms are one object, so `is` compares them. A *group* is a set of processes as one
-value, so that it can be a key. In a finite interpretation it is an integer whose bit p - 1 says if p is a member.
+"""The prover's own formulas: SMT terms, with constructors that simplify. solver.py passes them to Z3.
 
 For example, with V = Symbol("V", (PROCESS,), INT) and k = variable("k", PROCESS), `forall([k], le(ZERO, V(k)))` says
 that no item of V is negative. There are few operators: `forall`, `implies` and `lt` are built from `not`, `exists`,
-`and` and `<=`. Processes are a sort of their own, and RANK gives their numbers. `substitute` replaces variables, and
-`expand` replaces functions, which is how a formula is carried over to the state after a step.
+`and` and `<=`. Terms are hash-consed: equal terms are one object, so `is` compares them.
+
+There are four sorts: BOOL, INT, PROCESS and GROUP. A process is not an integer; RANK gives its number. A *group* is a
+set of processes as one value, so that it can be the key of a dict. When a formula is evaluated on a concrete state, a
+group is an integer whose bit p - 1 says if p is a member.
+
+The file has, in this order: the data types; arithmetic and logic; quantifiers, maxima and sums; rewriting; and groups.
+Of the rewriting functions, `substitute` replaces variables, and `expand` replaces functions by their definitions, which
+is how a formula is carried over to the state after a step.
 """
 
 from __future__ import annotations
@@ -22,7 +26,10 @@ GROUP = "Group"
 
 
 class Term:
-    """An operator with its arguments. `data` is a constant's value, a variable's name, a Symbol or a Binder."""
+    """An operator with its arguments. `data` is a constant's value, a variable's name, a Symbol or a Binder.
+
+    `free` has the free variables, as an ordered set, and `symbols` the uninterpreted functions that occur in the term.
+    """
 
     __slots__ = ("__weakref__", "args", "data", "free", "op", "sort", "symbols")
 
@@ -63,7 +70,8 @@ class Symbol(NamedTuple):
 class Binder(NamedTuple):
     """The scope of a quantifier. `body` mentions only `bound` and `params`, which the term's arguments fill.
 
-    So a substitution never has to enter a quantifier, and cannot capture a variable.
+    So a substitution never has to enter a quantifier, and cannot capture a variable. For example,
+    "exists x: x <= y" is a term with the one argument y, and with Binder(params=(b0,), bound=(b1,), body=b1 <= b0).
     """
 
     params: tuple[Term, ...]
@@ -79,6 +87,7 @@ _serial = count()
 
 
 def _intern(op: str, sort: str, args: tuple[Term, ...] = (), data: Any = None) -> Term:
+    """Return the one term with these parts, and create it if there is none yet."""
     key = op, sort, args, data
     found = _terms.get(key)
     if found is None:
@@ -111,7 +120,7 @@ PROCESS_OF = Symbol("process numbered", (INT,), PROCESS)
 
 
 def split_offset(term: Term) -> tuple[Term, int]:
-    """Split an integer term into a base term and a constant offset."""
+    """Split an integer term into a base term and a constant offset: x + 3 gives (x, 3), and 3 gives (ZERO, 3)."""
     if term.op == "const":
         return ZERO, term.data
     if term.op == "+":
@@ -247,7 +256,10 @@ def ite(test: Term, a: Term, b: Term) -> Term:
 
 
 def solve(unknowns: Sequence[Term], formula: Term) -> tuple[dict[Term, Term], Term]:
-    """Solve the equations of a conjunction for the unknowns; return the solution and the substituted formula."""
+    """Solve the equations of a conjunction for the unknowns; return the solution and the substituted formula.
+
+    For the unknown x, "x + 1 = y and P(x)" gives {x: y - 1} and P(y - 1). An unknown without such an equation stays.
+    """
     for part in conjuncts(formula):
         if part.op == "=":
             for left, right in (part.args, part.args[::-1]):
