@@ -61,7 +61,11 @@ class Use(NamedTuple):
 
 
 class _Growth(NamedTuple):
-    """The bound max(gain * x + increment, rest) on the size of a term, if x bounds the numbers of one cycle."""
+    """The bound max(gain * x + increment, rest) on the size of a term, if x bounds the numbers of one cycle.
+
+    For the cycle of `count`, the term `count + 1` has gain 1 and increment 1. `count + count` has gain 2, and so grows
+    exponentially. `rest` bounds the values that do not depend on the cycle.
+    """
 
     gain: int = 0
     increment: int = 0
@@ -113,6 +117,7 @@ class _Bounds:
         return _estimate(term, lambda place: _Growth(rest=self._of_place(place)), self._horizon).rest
 
     def _of_place(self, place: str) -> int:
+        """Return a bound on the absolute value of all numbers that are ever stored at the place."""
         if place not in self._bounds:
             cycle = {one for one in self._find_sources(place) if place in self._find_sources(one)}
 
@@ -120,6 +125,7 @@ class _Bounds:
                 return _Growth(gain=1) if one in cycle else _Growth(rest=self._of_place(one))
 
             growth = _widest(_estimate(x, growth_of, self._horizon) for one in cycle for x in self._stored[one])
+            # The numbers start at no more than `rest`, and each of at most `horizon` steps adds at most `increment`.
             bound = UNBOUNDED if growth.gain > 1 else growth.rest + growth.increment * self._horizon
             self._bounds |= dict.fromkeys(cycle, min(bound, UNBOUNDED))
         return self._bounds[place]
@@ -147,6 +153,7 @@ class _Bounds:
 
 
 def _place_of(name: str) -> str:
+    """Return the place of a symbol: its own name if all assignments to it are recorded, and else OTHER."""
     return name if name.startswith(_OWN_PLACES) or name in (KEYS, UNTRACKED) else OTHER
 
 
@@ -206,13 +213,16 @@ def _find_offsets(term: Term, number: Term, seen: set[Term]) -> Iterator[int]:
 
 
 def _widest(growths: Iterable[_Growth]) -> _Growth:
+    """Return a bound that covers each of these bounds."""
     return _Growth(*map(max, zip(_Growth(), *growths, strict=True)))
 
 
 def _add(a: _Growth, b: _Growth) -> _Growth:
+    """Return a bound on a sum or a difference. One side's `rest` is an increment if the other side is in the cycle."""
     increment = a.increment + b.increment + (b.rest if a.gain else 0) + (a.rest if b.gain else 0)
     return _Growth(a.gain + b.gain, increment, a.rest + b.rest)
 
 
 def _multiply(a: _Growth, b: _Growth) -> _Growth:
+    """Return a bound on a product. If a factor depends on the cycle, the product counts as unbounded."""
     return _Growth(gain=UNBOUNDED) if a.gain or b.gain else _Growth(rest=a.rest * b.rest)

@@ -61,6 +61,7 @@ class FrozenDict(frozenset[tuple[Any, Any]]):
 
 
 def _is_blank(value: Any) -> bool:
+    """Return whether the value counts as a default: 0, an empty set, a tuple of zeros, or a dict of such values."""
     if isinstance(value, FrozenDict):
         return not value.significant()
     return all(item == 0 for item in value) if type(value) is tuple else value in (0, frozenset())
@@ -117,6 +118,7 @@ def _is_record_of(shape: Fields, value: Any) -> bool:
 
 
 def _freeze(value: Any) -> Any:
+    """Return a hashable copy of the value: sets become frozensets, lists tuples, and dicts FrozenDicts or tuples."""
     if isinstance(value, np.ndarray | np.generic | Enum):
         return _to_plain(value)
     if value is None or isinstance(value, int | str | FrozenDict | AnyOrder | Opaque):
@@ -150,6 +152,8 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
     elif isinstance(shape, Vector):
         for p, item in enumerate(value, 1):
             tabulate(shape.item, item, path, tables, (*at, (p, PROCESS)))
+    # Each entry makes the predicate true at its key, and its other parts go into functions of that key. For a queue,
+    # the order predicate is true for each pair of an earlier and a later entry.
     elif isinstance(shape, Entries) and value:
         non_key, entries = non_key_shape(shape), value.items() if isinstance(value, dict) else value
         for item in entries:

@@ -53,13 +53,18 @@ def call_heapq(evaluator: Evaluator, function: Any, args: list[Value], keywords:
 
 
 def _store_heap(evaluator: Evaluator, target: Value, items: Value) -> None:
+    """Make the items the contents of `target`, as a heap. The proof must show that `<` can compare them."""
     heap = SymCollection(list, sym.unordered_branches(items), is_heap=True)
     sort_keys(evaluator, heap, None)
     set_contents(evaluator, target, heap)
 
 
 def least_item(evaluator: Evaluator, value: SymCollection) -> Value:
-    """Evaluate `value[0]` for a heap."""
+    """Evaluate `value[0]` for a heap.
+
+    The proof must show that no two priorities are equal. The least item is then unique, so it does not matter how
+    `heapq` has arranged the list.
+    """
     evaluator.raise_unless(sym.to_bool(value), IndexError)
     evaluator.require(sym.to_bool(value), "there is a first item")
     ties = map_items(evaluator, value, lambda item: sym.has_several(_same_priority(value, item)))
@@ -97,6 +102,7 @@ def _priority(item: Value) -> Value:
 
 
 def _require_heap(items: Value) -> Value:
+    """Return a copy of the list. Raises Unsupported unless it is a heap or empty."""
     if not sym.is_a(items, list) or (any(sym.branches(items)) and not getattr(items, "is_heap", False)):
         what = f"heapq is applied to {sym.describe(items)} that may not be a heap"
         raise Unsupported(what, f"change it only with heappush and heappop; or, if it is a buffer, {BUFFER_LOOP}")

@@ -62,7 +62,11 @@ def enter_queue(evaluator: Evaluator, queue: Value, kind: type | None, is_rotate
 
 
 def hide_queue(evaluator: Evaluator, queue: Value, is_read_only: Value) -> None:
-    """Forbid any use of the queue, and perhaps any change of an object, until `show_queue`."""
+    """Forbid any use of the queue, and perhaps any change of an object, until `show_queue`.
+
+    While a rewritten loop runs, the queue has other contents than in Python, so no code may observe it. With
+    `is_read_only`, no existing object may be changed either.
+    """
     heap = evaluator.heap
     heap.hidden = frozenset(slot for one in sym.origins_of(queue) for slot in one.site.initial)
     if is_read_only is smt.TRUE:

@@ -76,6 +76,7 @@ def slice_array(evaluator: Evaluator, value: Value, start: Term | None, stop: Te
         return _as_whole_view(value)
     if value.padded and start is smt.ONE and stop is None:
         return _view(evaluator, value, sym.unpad(value).rest)
+    # Any other slice is the mask `first <= index < end`. A negative end counts from the back.
     size = evaluator.length(value)
     first, end = (
         smt.ite(smt.lt(x, smt.ZERO), smt.arithmetic("+", size, x), x) for x in (start or smt.ZERO, stop or size)
@@ -95,6 +96,7 @@ def select_items(evaluator: Evaluator, array: SymCollection, mask: Value) -> Sym
 
 
 def _column(evaluator: Evaluator, matrix: SymCollection, index: Value) -> Value:
+    """Return the contents of `matrix[:, index]`."""
     return replace(matrix, branches=tuple(b._replace(item=evaluator.item(b.item, index)) for b in matrix.branches))
 
 
@@ -131,7 +133,11 @@ def _view(evaluator: Evaluator, owner: Value, contents: Value) -> Value:
 
 
 def _as_whole_view(array: Value) -> Value:
-    """Return the array itself for a new object that shares all its contents, such as `array[:]` or a row."""
+    """Return the array itself, to stand for a NumPy view of all its contents, such as `array[:]` or a row.
+
+    A change of either is then seen in both, as in NumPy. In Python they are two objects, though, so the site is marked
+    with `has_twins`: equal origins no longer prove that two values are the same object.
+    """
     for origin in sym.origins_of(array) if is_array(array) else ():
         if origin.site:
             origin.site.has_twins = True
@@ -180,7 +186,11 @@ def set_array_item(evaluator: Evaluator, owner: Value, key: Value, value: Value)
 
 
 def _with_items(evaluator: Evaluator, array: SymCollection, key: Value, value: Value) -> Value:
-    """Return a one-dimensional array after `array[key] = value`."""
+    """Return a one-dimensional array after `array[key] = value`.
+
+    The key is first applied to the array of all indexes, which gives the `positions` that it selects. Each item then
+    takes the new value if its index is among those, and else keeps the old one.
+    """
     indexes = array_indexes(array)
     if sym.is_a(key, list) and isinstance(value, Term) and _are_integers(key):  # in any order, and with repetitions
         positions = map_items(evaluator, key, partial(evaluator.item, indexes))
@@ -256,6 +266,7 @@ def _are_integers(items: Value) -> bool:
 
 
 def _is_pair(array: Value, index: Value) -> bool:
+    """Return whether the index is a pair (row, column) into a matrix."""
     return (
         array_dimensions(array) == 2 and isinstance(index, SymTuple) and index.kind is tuple and len(index.items) == 2
     )

@@ -119,6 +119,7 @@ def _set_operation(evaluator: Evaluator, op: type[ast.operator], value: SymColle
     if op is ast.BitAnd:
         for branch in sets.branches:
             require_one_type(value, branch.item)
+        # An item is in the intersection unless one of the sets lacks it.
         common = sym.drop_branches(value, lambda x: sym.any_item(sets, lambda s: smt.not_(sym.contains(s, x))))
         return SymCollection(value.kind, common)
     union = SymCollection(set, tuple(b for outer in sym.branches(sets) for b in flatten_branch(outer)))
@@ -152,6 +153,8 @@ def _mutate_deque(evaluator: Evaluator, value: SymCollection, name: str, args: l
 def make_deque(evaluator: Evaluator, iterable: Value = EMPTY_TUPLE, /, maxlen: Value = None) -> Value:
     """Evaluate `deque(iterable, maxlen)`."""
     items = iterate(evaluator, iterable)
+    # The formulas cannot express dropping the oldest item. So the result is an Untracked value: code may add to it, but
+    # no step may depend on it.
     if maxlen is not None:  # such a deque can only be bookkeeping
         evaluator.require(smt.le(smt.ZERO, sym.to_int(maxlen)), "the length is not negative")
         require_within(evaluator, maxlen, magnitudes.LENGTH)
@@ -199,6 +202,7 @@ def _mutate_set(evaluator: Evaluator, value: SymCollection, name: str, args: lis
 def _mutate_dict(evaluator: Evaluator, value: SymCollection, name: str, args: list[Value]) -> Value:
     match name, args:
         case "setdefault", [key, default]:
+            # This is `{key: default, **value}`, so an existing entry wins.
             return merge_dicts(evaluator, to_dict(evaluator, sym.tuple_of(sym.tuple_of(key, default))), value)
         case "update", [other] if not isinstance(other, StarArgument):
             return merge_dicts(evaluator, value, to_dict(evaluator, other))

@@ -59,7 +59,10 @@ def set_attribute(evaluator: Evaluator, owner: Value, name: str, value: Value) -
 
 
 def write_only_contents(evaluator: Evaluator, target: Unreadable) -> Value:
-    """Return what the current iteration has appended to a collection. Raises the error of any other Unreadable."""
+    """Return what the current iteration has appended to a collection. Raises the error of any other Unreadable.
+
+    While a loop appends to a collection, its slot is *write-only*: it holds just the items of the current iteration.
+    """
     slots = [slot for one in target.origins if one.site for slot in one.site.initial]
     if len(target.origins) != 1 or len(slots) != 1 or slots[0] not in evaluator.heap.write_only:
         raise target.error
@@ -69,13 +72,19 @@ def write_only_contents(evaluator: Evaluator, target: Unreadable) -> Value:
 
 
 def _spend_iterators(evaluator: Evaluator, site: Site) -> None:
-    """Forbid further use of the iterators that are younger than the changed object, and so may read it."""
+    """Forbid further use of the iterators that were created after the changed object, and so may read it.
+
+    Their items were computed from the old contents, whereas Python would read the new ones.
+    """
     for iterator in evaluator.iterators:  # it would read the new contents
         iterator.spent |= any(x.serial < iterator.sites_before for x in site.ancestors)
 
 
 def adopt_slots(evaluator: Evaluator, slots: Variables, written: Collection[str]) -> None:
-    """Take over the slots with which a call ends. It has changed the older ones that are in `written`."""
+    """Copy the slots with which a call ends into the caller's variables.
+
+    `written` has the slots that existed before the call and that the call changed.
+    """
     memory = evaluator.memory
     for slot, value in slots.items():
         # A new object needs no condition, nor one whose constructor is running: it exists only on this path.
@@ -102,7 +111,11 @@ def renew(evaluator: Evaluator, name: str, value: Value, sharing: Sharing) -> No
 
 
 def view_of(evaluator: Evaluator, owner: Value, value: Value) -> Value:
-    """Return the value as an object that cannot be changed, and that becomes unreadable when `owner` changes."""
+    """Return the value as an object that cannot be changed, and that becomes unreadable when `owner` changes.
+
+    This models views such as `d.keys()`, which follow their owner in Python. The formulas hold only a snapshot, so
+    reading it after a change is refused.
+    """
     sites = [one.site for one in sym.origins_of(owner) if one.site]
     name = f"a view of {sites[0].name}" if sites else "a view"
     sharing = Sharing({name: find_ancestors(owner)}, frozenset({name}))

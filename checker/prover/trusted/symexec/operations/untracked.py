@@ -77,7 +77,10 @@ def _require_key(key: Value) -> None:
 
 
 def require_fit(translation: Translation, old: Untracked, new: Value) -> None:
-    """Raise FieldIsUsed unless the untracked value also stands for this new value of its field."""
+    """Check that `new` may be assigned to an untracked field that holds `old`. Raises FieldIsUsed if not.
+
+    The field stays untracked if `new` is `old` itself, or if the field has an immutable kind and `new` is of that kind.
+    """
     is_kind = is_number(new) if old.kind is int else old.kind is object or sym.is_a(new, old.kind)
     if new != old and not (is_kind and old.kind in _IMMUTABLE):
         raise old.error()
@@ -156,7 +159,10 @@ def format_untracked(evaluator: Evaluator, value: Untracked) -> None:
 
 
 def note_written(translation: Translation, value: Value) -> None:
-    """Record that a tracked object gets this part. An untracked field may hold that object too, and so the part."""
+    """Record that a value is stored in a tracked object.
+
+    An untracked field may hold that same object, so the value counts as stored in such fields too.
+    """
     bookkeeping = translation.bookkeeping
     if not bookkeeping.is_enabled:
         return
@@ -177,7 +183,10 @@ def _note_alias(translation: Translation, value: Untracked) -> None:
 
 
 def _note_guarantee(translation: Translation, value: Untracked, *, needs: str = "", breaks: str = "") -> None:
-    """Record that some code needs a guarantee about the contents, or breaks it. Raises FieldIsUsed for both."""
+    """Record that some code needs a guarantee about the contents, or breaks it.
+
+    Raises FieldIsUsed once the same guarantee of a field is both needed and broken, in either order.
+    """
     bookkeeping = translation.bookkeeping
     if breaks and not value.fields:  # a local deque with a maxlen has no name under which to record it
         raise value.error()

@@ -40,6 +40,7 @@ def assign(evaluator: Evaluator, target: ast.expr, value: Value) -> None:
     match target:
         case ast.Name(name):
             evaluator.bind(name, evaluator.track(value))
+        # `first, *rest = items` is `items[0]` and `items[1:]`, which also works for a queue of unknown length.
         case ast.Tuple([first, ast.Starred(rest)]):
             items = iterate(evaluator, evaluator.resolve(value), list)
             with evaluator.catching(None):  # Python raises ValueError here, and not the IndexError of `item`
@@ -69,7 +70,10 @@ def assign(evaluator: Evaluator, target: ast.expr, value: Value) -> None:
 
 
 def evaluate_assigned(evaluator: Evaluator, target: ast.expr, source: ast.expr) -> Value:
-    """Evaluate the right side of an assignment. In `row = M[k]`, a defaultdict gets the key: `row` may change."""
+    """Evaluate the right side of an assignment.
+
+    In `row = M[k]`, a defaultdict M of mutable values gets the key k, because later code may change `row` in place.
+    """
     evaluator.target_name = ast.unparse(target) if isinstance(target, ast.Name | ast.Attribute) else ""
     if not isinstance(source, ast.Subscript) or evaluator.heap.barrier:
         return evaluator.evaluate(source)

@@ -79,7 +79,11 @@ def evaluate_test(evaluator: Evaluator, node: ast.expr) -> Term:
 
 
 def evaluate_target(evaluator: Evaluator, node: ast.expr) -> Value:
-    """Evaluate an object that may be changed next. A defaultdict gets the key, and the result may be Unreadable."""
+    """Evaluate an expression whose object may be changed next, such as `d[k]` in `d[k].append(x)`.
+
+    A defaultdict of mutable values first gets the missing key, so that the change has an object to go to. The result
+    may be Unreadable (of unknown contents), because code may still append to such a list.
+    """
     with evaluator.at_node(node):
         if not isinstance(node, ast.Subscript) or isinstance(node.slice, ast.Slice):
             return _evaluate_reference(evaluator, node)
@@ -248,6 +252,7 @@ def _short_circuit(evaluator: Evaluator, op: ast.boolop, parts: Sequence[ast.exp
 
 def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
     function = evaluator.evaluate(node.func)
+    # In `list(generator())` Python runs the generator at once, so the generator may change objects.
     if (function is list or function is tuple) and len(node.args) == 1:
         evaluator.consumed_calls.add(node.args[0])
     args = _evaluate_arguments(evaluator, node.args)
@@ -258,6 +263,8 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
     args, keywords = list(map(evaluator.resolve, args)), {k: evaluator.resolve(x) for k, x in keywords.items()}
     first_obligation = len(evaluator.obligations)
     result = evaluator.call(function, args, keywords)
+    # `next` on items of unknown order requires that there is only one. That obligation is dropped if the code only
+    # tests the result for None, since any item gives the same answer then.
     if function is next and _only_asks_for_existence(evaluator, node, args):
         added = evaluator.obligations[first_obligation:]
         evaluator.obligations[first_obligation:] = [one for one in added if one.text != ONLY_ONE]
@@ -279,6 +286,7 @@ def _evaluate_arguments(evaluator: Evaluator, nodes: Sequence[ast.expr]) -> list
 
 
 def _evaluate_element(evaluator: Evaluator, node: ast.expr) -> Value:
+    """Return the items that one element of a display or a call contributes: one for `x`, and all for `*xs`."""
     if not isinstance(node, ast.Starred):
         return sym.tuple_of(evaluator.evaluate(node))
     starred = evaluator.evaluate(node.value)
@@ -318,5 +326,6 @@ def make_closure(evaluator: Evaluator, node: Definition) -> Closure:
 
 
 def _check_annotation(evaluator: Evaluator, node: ast.expr) -> None:
+    """Raise Unsupported unless a type expression that Python evaluates here is a plain type."""
     local = [name for name in mentioned_names(node) if not evaluator.scope.is_global(name)]
     require_plain_type(node, evaluator.scope.function.__globals__, local)
