@@ -64,7 +64,10 @@ def ignoring_bookkeeping() -> Iterator[Bookkeeping]:
 
 @dataclass(eq=False)
 class Translation:
-    """What the evaluators of one model share. Each method is executed at least twice, so each sees all of it."""
+    """The facts that the evaluators of one model share.
+
+    Each method is executed at least twice, so it also sees the facts that a later method has added.
+    """
 
     bookkeeping: Bookkeeping = field(default_factory=lambda: _bookkeeping.get(Bookkeeping(is_enabled=False)))
     hypotheses: set[str] = field(default_factory=set)

@@ -132,6 +132,7 @@ def has_own_formatting(kind: Any) -> bool:
 
 
 def _is_special(name: str) -> bool:
+    """Return whether this is the name of a special method, other than `__repr__` and `__str__`."""
     return name.startswith("__") and name.endswith("__") and name not in _METADATA and name not in FORMATTERS
 
 
@@ -211,8 +212,10 @@ def is_user_class(kind: type) -> bool:
 
 
 def is_record(kind: Any) -> bool:
-    """Return whether this is a named tuple, a dataclass or a plain class. Raises Unsupported if it has special
-    behaviour that is not translated."""
+    """Return whether this is a named tuple, a dataclass, an attrs class or a plain class of the user.
+
+    Raises Unsupported if it is one, but has special behaviour that is not translated.
+    """
     if not isinstance(kind, type):
         return False
     allowed = _OF_OBJECTS | _OF_MUTABLE_OBJECTS
@@ -234,12 +237,14 @@ def is_record(kind: Any) -> bool:
         raise Unsupported(f"{kind.__name__} is registered as a Mapping or a Sequence", _PLAIN)
     if kind in copyreg.dispatch_table:
         raise Unsupported(f"copyreg has a function that copies {kind.__name__}", "do not register it")
+    # Each special method must be one that the evaluator executes, or one that a library has generated.
     for base in (base for base in kind.__mro__ if base not in (tuple, object, *_INTERFACE_BASES)):
         for name, member in vars(base).items():
             is_allowed = name in allowed and (isinstance(member, FunctionType) or name == "__hash__")
             is_special = _is_special(name) or (name in ("_replace", "_make") and not allowed)
             if is_special and not is_allowed and not is_generated(base, name):
                 raise Unsupported(f"{kind.__name__} defines {name}", _special_method_advice(name, member))
+    # Reading or setting a field must run no code. The fields of a named tuple have been checked above.
     for name in field_names(kind) if allowed else ():  # those of a named tuple have been checked above
         member = inspect.getattr_static(kind, name, None)
         if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == name):

@@ -30,9 +30,11 @@ def is_only_tested_for_none(expression: ast.expr, function: FunctionType) -> boo
 
     def users_of(part: ast.AST) -> list[ast.AST]:
         # A rewriting may have put one node in several places.
+        """Return the parents of a node in the syntax tree."""
         return [node for node in nodes if part in ast.iter_child_nodes(node)]
 
     def is_only_tested(variable: str) -> bool:
+        """Return whether each mention of the variable is a test for None or an assignment to it."""
         mentions = (node for node in nodes if isinstance(node, ast.Name) and node.id == variable)
         return all(_is_none_test(user) or _target_of(user) is name for name in mentions for user in users_of(name))
 

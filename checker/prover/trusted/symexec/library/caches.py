@@ -82,7 +82,10 @@ def _symbolic_or_none(value: Any) -> Value:
 
 
 def _require_cache_up_to_date(translation: Translation, function: Any) -> None:
-    """Raise Unsupported if the cache holds a result that was changed, or computed with other globals or other code."""
+    """Raise Unsupported if the cache holds a result that was changed, or computed with other globals or other code.
+
+    Each cached call is really made, once through the cache and once without it, and the results are compared.
+    """
     samples = {}
     for args, keywords in _cached_calls(function):
         try:

@@ -53,6 +53,7 @@ def make_defaultdict(evaluator: Evaluator, factory: Value, source: Value = EMPTY
     """Evaluate `defaultdict(factory, source)`. The factory must give a constant that is empty or all zero."""
     value = evaluator.call(factory, [], {})
     is_steady = not isinstance(factory, Closure) or factory.reads_only_parameters()
+    # Guess the `Default` from one result of the factory. The checks below refuse the call if the guess is wrong.
     if isinstance(value, Term):
         default = sym.Default(defaultdict, value if value in (smt.ZERO, smt.FALSE) else smt.ZERO)
     elif sym.is_vector(value) or sym.is_padded(value):

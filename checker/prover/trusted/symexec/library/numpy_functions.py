@@ -49,6 +49,7 @@ if TYPE_CHECKING:
 
 
 def _full(evaluator: Evaluator, shape: Value, fill_value: Value, dtype: Value = None) -> Value:
+    """Evaluate `np.full(shape, fill_value)` as `(fill_value,) * size`, once for each dimension."""
     found: Value = cast_item(fill_value, sort_of_dtype(dtype) if dtype else item_sort(fill_value))
     for size in reversed(shape.items) if sym.is_sequence(shape) else (shape,):
         found = replace(evaluator.binary(ast.Mult, sym.tuple_of(found), size), kind=np.ndarray)
@@ -56,6 +57,7 @@ def _full(evaluator: Evaluator, shape: Value, fill_value: Value, dtype: Value = 
 
 
 def _identity(evaluator: Evaluator, size: Value, /, *, dtype: Value = None) -> Value:
+    """Evaluate `np.eye(size)`: the matrix whose item at (i, j) is `i == j`."""
     sort = sort_of_dtype(dtype or float)
     indexes = array_indexes(_full(evaluator, size, smt.ZERO))
     return map_array(indexes, lambda i: map_array(array_indexes(indexes), lambda j: cast_item(smt.eq(i, j), sort)))
@@ -72,10 +74,12 @@ def _where(evaluator: Evaluator, test: Value, a: Value, b: Value, /) -> Value:
 
 
 def _choose(test: Term, a: Term, b: Term) -> Term:
+    """Return one item of `np.where`. A Boolean becomes a number if the other choice is one."""
     return smt.ite(sym.to_bool(test), *((a, b) if a.sort == b.sort else map(sym.to_int, (a, b))))
 
 
 def _are_equal(evaluator: Evaluator, a: Value, b: Value, /) -> Value:
+    """Evaluate `np.array_equal(a, b)`."""
     a, b = as_array(evaluator, a), as_array(evaluator, b)
     if array_dimensions(a) != array_dimensions(b):
         return smt.FALSE

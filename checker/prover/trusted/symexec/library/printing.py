@@ -55,6 +55,7 @@ def call_logger_method(evaluator: Evaluator, method: str, args: list[Value], key
     template, *values = args
     if (type(template) is not str or "%(" in template) and any(map(_may_change_on_lookup, values)):
         raise Unsupported("a logging call may look up keys in its argument", 'write log.info("text %s", value)')
+    # These conversions only check the types: they raise Unsupported where Python might raise an error.
     sym.to_int(keywords.get("stacklevel", smt.ONE))
     sym.to_bool(keywords.get("stack_info"))
     error = keywords.get("exc_info", smt.constant(method == "exception"))

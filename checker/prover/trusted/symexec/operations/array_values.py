@@ -108,7 +108,11 @@ def new_array(evaluator: Evaluator, source: Value, /, dtype: Value = None, *, co
 
 
 def elementwise(evaluator: Evaluator, function: Callable[..., Value], *operands: Value) -> Value:
-    """Apply a function to the items at each position. An operand with fewer dimensions is repeated."""
+    """Apply a function to the items at each position of the operands.
+
+    An operand with fewer dimensions is repeated, as in NumPy's broadcasting: a number for each item, and a vector for
+    each row. The first operand with the most dimensions, `form`, gives the positions of the result.
+    """
     dimensions = max(map(array_dimensions, operands))
     if not dimensions:
         return function(*operands)
@@ -120,7 +124,11 @@ def elementwise(evaluator: Evaluator, function: Callable[..., Value], *operands:
 
 
 def item_like(evaluator: Evaluator, array: SymCollection, form: SymCollection, i: int, branch: sym.Branch) -> Value:
-    """Return the item of an array at the position of `branch`, the branch number i of the array `form`."""
+    """Return the item of an array at the position of `branch`, the branch number i of the array `form`.
+
+    A *branch* is a comprehension `item for bound if test`. Z3 must confirm that both arrays have the same test, and so
+    select the same processes; only then do their positions correspond. Raises Unsupported otherwise.
+    """
     if len(array.branches) == len(form.branches):
         bound, test, item, _ = array.branches[i]
         if [x.sort for x in bound] == [x.sort for x in branch.bound]:

@@ -45,4 +45,6 @@ def deep_copy(evaluator: Evaluator, value: Value, /) -> Value:
         raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
     _, line = evaluator.location
     name = f"the copy from line {line}"
+    # `widen` finds the parts that may be one object, as in `[row] * n`. They are marked as shared in the copy, so that
+    # changing them is refused. `overlaps=False` says that the copy shares nothing with the original.
     return evaluator.track(forget_origins(value), Sharing().widen({name: value}, evaluator.path, overlaps=False), name)

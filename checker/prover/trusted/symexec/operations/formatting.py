@@ -39,7 +39,11 @@ _LONG_NUMBER = re.compile(r"\d{5}")
 
 
 def format_tracked(evaluator: Evaluator, values: list[Value]) -> sym.FormattedString:
-    """Return a string that shows the values, in any way. Raises Unsupported if that may have an effect."""
+    """Check that the values can be formatted, and return a string of unknown contents.
+
+    Raises Unsupported if formatting may change an object. `dispatch.format_values` has already dealt with the untracked
+    values, which the formulas leave out.
+    """
     for value in values:
         if isinstance(value, StarArgument | Slice):
             evaluator.format_values([value.items if isinstance(value, StarArgument) else value.items()])
@@ -71,6 +75,7 @@ def _format_collection(evaluator: Evaluator, items: SymCollection) -> None:
 
 
 def _format_record(evaluator: Evaluator, record: SymTuple) -> None:
+    """Check all code that formatting a record may run: its own formatters, and those of its fields."""
     _run_formatters(evaluator, record.kind, record)
     fields = dict(zip(field_names(record.kind), record.items, strict=False))
     for name, function in find_field_formatters(record.kind):
@@ -94,6 +99,7 @@ def _format_error(evaluator: Evaluator) -> None:
 
 
 def _run_formatters(evaluator: Evaluator, kind: type, value: Value) -> None:
+    """Execute the class's own `__repr__` and `__str__`, which must change nothing and return a string."""
     for method in find_formatters(kind):
         what = f"__repr__ or __str__ of {kind.__name__}"
         if not isinstance(method, FunctionType):
@@ -111,6 +117,7 @@ def is_plainly_formatted(items: SymCollection) -> bool:
 
 def format_field(evaluator: Evaluator, value: Value, specification: str) -> Value:
     """Evaluate `format(value, specification)`. Only numbers and strings take a specification, such as ">3"."""
+    # Try the specification on a sample of the same type. The format "c" is refused, since it fails for some numbers.
     sample = 0 if is_number(value) else "" if is_string(value) else None
     is_risky = specification.endswith("c") or _LONG_NUMBER.search(specification)
     try:

@@ -61,7 +61,10 @@ def construct_record(evaluator: Evaluator, kind: Any, args: list[Value], keyword
 def _generated_fields(
     evaluator: Evaluator, kind: Any, args: list[Value], keywords: dict[str, Value]
 ) -> dict[str, Value]:
-    """Return the fields that a constructor sets which the user has not written."""
+    """Return the values that a generated constructor gives the fields, from its arguments and the defaults.
+
+    A plain class without `__init__` takes no arguments and sets no field.
+    """
     if not issubclass(kind, tuple) and not declares_fields(kind):
         return bind_arguments(lambda: None, kind.__name__, args, keywords)
     arguments = bind_arguments(kind, kind.__name__, args, keywords)
@@ -76,10 +79,13 @@ def _generated_fields(
 
 
 def _field_default(evaluator: Evaluator, kind: Any, field: DeclaredField) -> Value:
+    """Return the value of a field that gets no argument: its default, or the result of its default factory."""
     if field.factory is NO_DEFAULT:
         return to_symbolic(
             inspect.signature(kind).parameters[field.argument].default if field.argument else field.default
         )
+    # A dataclass's constructor holds its factories in its closure. If this one is missing there, the declaration was
+    # changed later, and Python would call another function.
     if not is_attrs_class(kind) and not any(x.cell_contents is field.factory for x in kind.__init__.__closure__ or ()):
         raise Unsupported(f"the default of {field.name} in {kind.__name__} was replaced", "declare it in the class")
     return evaluator.call(field.factory, [], {})

@@ -73,6 +73,8 @@ def compare_operands(evaluator: Evaluator, op: type[ast.cmpop], a: Value, b: Val
         a, b = evaluator.unwrap(a), evaluator.unwrap(b)
     if op in (ast.LtE, ast.GtE) and is_counter(a) and is_counter(b):
         return sym.to_bool(evaluator.call(_counts_at_most, [a, b] if op is ast.LtE else [b, a], {}))
+    # For two records of one class, Python tries `a.__lt__(b)` and then the reflected `b.__gt__(a)`. It derives `!=`
+    # from `__eq__`.
     if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
         if op is ast.NotEq and user_method(a.kind, "__eq__"):
             return smt.not_(compare_operands(evaluator, ast.Eq, a, b))

@@ -44,6 +44,7 @@ def execute_basic(evaluator: Evaluator, node: ast.stmt) -> Flow:
     match node:
         case ast.Pass() | ast.Expr(ast.Constant()) | ast.AnnAssign(ast.Name(), value=None):
             pass
+        # A generator returns all that it has yielded, which the hidden variable YIELDED has collected.
         case ast.Return(source):
             result = source and evaluator.evaluate(source)
             result = look_up_name(evaluator, YIELDED) if YIELDED in evaluator.scope.variables else result
@@ -56,6 +57,7 @@ def execute_basic(evaluator: Evaluator, node: ast.stmt) -> Flow:
                 if _skips_bookkeeping(evaluator, node)
                 else evaluator.execute_if(evaluate_condition(evaluator, test), yes, no)
             )
+        # `evaluator.choices` is set only in a model with queues.
         case ast.While(_, body, []) if evaluator.choices and not has_jump(body):
             return execute_while_once(evaluator, node)
         case ast.While(test, _, []) if evaluator.evaluate_test(test) is smt.FALSE:
@@ -102,13 +104,18 @@ def _require_no_error(evaluator: Evaluator, condition: Term, text: str) -> None:
 
 
 def _holds_in_any_group(formula: Term) -> bool:
-    """Return whether the formula follows from the least number of processes that `Bounds` accepts."""
+    """Return whether the formula follows from "there are at least 2 processes", which `Bounds` demands."""
     is_group = smt.lt(smt.ONE, smt.PROCESS_COUNT)
     return is_group.symbols <= formula.symbols and is_valid(smt.implies(is_group, formula))
 
 
 def _skips_bookkeeping(evaluator: Evaluator, node: ast.If) -> bool:
-    """Return whether the statement only logs, or raises an untracked high-water mark; if so, check its code."""
+    """Check an `if` that cannot affect the run, and return True; return False for any other `if`.
+
+    There are two such forms: `if log.isEnabledFor(...)` around calls that change nothing, and `if size > stats.peak:
+    stats.peak = size` for an untracked field, that is, one that the formulas leave out. Neither test has a formula, so
+    the parts are evaluated unconditionally, to find their possible errors.
+    """
     match node:
         case ast.If(ast.Call(ast.Attribute(logger, "isEnabledFor"), [level], []), body, []):
             with evaluator.read_only("in code that depends on the log level"):
