@@ -223,6 +223,7 @@ def _enter_iteration(
 
 
 def _one_branch(items: SymCollection) -> Branch:
+    """Return the only comprehension of the collection, with fresh variables. Raises Unsupported for several."""
     if len(items.branches) != 1:
         raise Unsupported(*SEVERAL_COLLECTIONS)
     return items.branches[0].freshen()
@@ -307,7 +308,11 @@ def _to_cells(evaluator: Evaluator, name: str, value: Value, effects: _LoopEffec
 def _summarise_returns(
     evaluator: Evaluator, returns: list[Exit], test: Term, summary: LoopSummary, first_site: int
 ) -> Exit:
-    """Return the exit for "some iteration returns". What the loop changes cannot be read there."""
+    """Return the exit for "some iteration returns". What the loop changes cannot be read there.
+
+    `for k in keys: if late(k): return None` returns under the condition `exists k. late(k)`. Which iteration returns
+    first is unknown, so the returned value must not depend on the item.
+    """
     bound = summary.iteration.bound
     result = sym.map_terms(sym.merge_cases([(one.test, one.value) for one in returns]), summary.in_iteration)
     is_new = {site.serial >= first_site for site in find_sites(result) if site is not CONSTANT}

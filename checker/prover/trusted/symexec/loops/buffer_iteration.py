@@ -9,6 +9,10 @@ Here `ready[0]` is an arbitrary ready entry: a fresh variable p, of which the pa
 buffer and deliverable. A proof then covers every order in which Python might take the entries. Only for a queue is the
 true first entry taken.
 
+`BufferIteration` is an `Extension` of the symbolic evaluator: a method `on_x` takes over the operation x, and calls
+`proceed` for the usual behaviour. The `guard` is the condition under which this path is taken. An *obligation* is a
+side condition that the proof must show. Unsupported is raised for code that cannot be translated soundly.
+
 A `Branch` is a comprehension `item for bound if test`. A *slot* is a hidden variable with the contents of a mutable
 object, and a *site* is where objects are created (see `values.heap`).
 """
@@ -97,7 +101,7 @@ class BufferIteration(ExecutionPath):
     def on_find_raised(
         self, proceed: Proceed[list[Raised]], statement: ast.stmt, handlers: list[ast.ExceptHandler]
     ) -> list[Raised]:
-        """Make the trial execution of a statement in a `try`, up to its first choice of an item."""
+        """Find the errors that a statement in a `try` may raise, by a trial run in which `_choose_any` refuses."""
         before, self._is_trial = self._is_trial, True
         try:
             return proceed(statement, handlers)
@@ -105,7 +109,12 @@ class BufferIteration(ExecutionPath):
             self._is_trial = before
 
     def _choose_any(self, items: Value) -> Value:
-        """Return an arbitrary item of the collection, and add to the guard that the collection has it."""
+        """Return an arbitrary item of the collection, and add to the guard that the collection has it.
+
+        For `[p for p in buffer if ready(p)]`, the result is the variable p, and the guard gains "p is in the buffer and
+        ready(p)". That the collection is not empty becomes an obligation, since Python would raise an error. If the
+        collection has several branches, each gives a path of its own.
+        """
         if self._is_trial:  # the guard would exclude the runs in which an error comes first, and so their handler
             raise Unsupported("an entry is chosen in a `try`", "choose it before the `try`")
         first_obligation = len(self.evaluator.obligations)
@@ -190,10 +199,15 @@ class BufferIteration(ExecutionPath):
         return proceed(node)
 
     def _reads_iterator(self, node: ast.For) -> bool:
+        """Return whether the loop takes its items from a variable with an iterator, which a trial would use up."""
         return any(isinstance(self.evaluator.scope.find(n), OneShotIterator) for n in mentioned_names(node.iter))
 
     def _has_several_effects(self, node: ast.For, items: SymCollection) -> bool:
-        """Return whether an inner loop changes more than one variable or slot that outlives the iteration."""
+        """Return whether an inner loop changes more than one variable or slot that outlives the iteration.
+
+        An example is a loop that both advances the clock and appends to the results. The body is executed on trial, and
+        its changes and obligations are then undone.
+        """
         if self.evaluator.scope is not self._loop_scopes[0]:
             return False
         scope, start, checkpoint = (
@@ -209,7 +223,17 @@ class BufferIteration(ExecutionPath):
         return len(slots) + sum(name in self.lasting for name in rebound_names(self.evaluator, node)) > 1
 
     def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
-        """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one."""
+        """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one.
+
+            for p in buffer:        path 1: no entry is ready, and the loop does nothing
+                if ready(p):        path 2: p is any ready entry, and the body runs once, for p
+                    deliver(p)
+                    break
+
+        An iteration has an *effect* if it changes an object or a variable from before the loop, or leaves the loop. The
+        other iterations can be left out. Without the `break`, the loop may handle several entries. Each then becomes a
+        step of its own, subject to `_require_independence`.
+        """
         (entry,) = sym.branches(iterate(self.evaluator, items))
         scope, targets = self.evaluator.scope, assigned_names([node.target])
         # Assigning a variable that had a value before the loop counts as an effect. The others are temporary.
@@ -258,8 +282,13 @@ class BufferIteration(ExecutionPath):
         return {name: order_error(self.evaluator, name, ONE_ENTRY_ADVICE) for name in names}
 
     def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term, list[Write]]:
-        """Return the condition that the body changes a watched variable or an object, or exits; the condition that the
-        loop continues; and the changes of objects."""
+        """Execute the body of an inner loop on trial, for an arbitrary entry, and restore the variables.
+
+        Returns three things:
+        - the condition under which the body assigns a `watched` variable, changes an older object, or exits;
+        - the condition under which the loop goes on to the next entry;
+        - the changes of older objects.
+        """
         scope, paths, start, first_site = (
             self.evaluator.scope,
             list[Term](),
@@ -278,7 +307,12 @@ class BufferIteration(ExecutionPath):
         return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), continues, writes
 
     def _require_independence(self, node: ast.For, items: SymCollection, written: set[str]) -> None:
-        """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
+        """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one.
+
+        Python runs the code around the inner loop once for all entries, but the steps run it once for each. So that
+        code must not assign a lasting variable. The inner loop, which changes the slots `written`, must change neither
+        an object that the surrounding code creates, nor the collection over which it iterates.
+        """
         in_outer, in_inner = (assigned_names(x) for x in (self.body, node.body))
         if self.inner_entries or len(self._loop_scopes) > 1 or self.evaluator.scope is not self._loop_scopes[0]:
             raise Unsupported("an iteration has several loops over entries", ONE_ENTRY_ADVICE)

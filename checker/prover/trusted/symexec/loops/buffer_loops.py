@@ -46,6 +46,7 @@ def translate_stepwise(
     if handler.name == "start":
         return translate_method(model, handler, protocol)
     while True:
+        # ChangesMore means that a loop changes more objects than was known. They are recorded by now, so try again.
         with suppress(ChangesMore):
             return _translate_paths(model, handler, protocol, extend)
         handler.moves = []

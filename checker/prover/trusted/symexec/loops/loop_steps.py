@@ -14,6 +14,10 @@ the loop changes must either collect results (`out`), or end up in a field of th
    returned state has it.
 2. `_execute_iterations` runs the body from an arbitrary state. Each path through it becomes a step, a `Move`.
 
+In the example, the probes of `clock` and `buffer` come back in the two fields of `State`, which are thus their homes.
+The step for an iteration reads both from the state, writes their new values there, and delivers the message that it
+appends to `out`. An *obligation* is a side condition that the proof must show; `evaluator.require` records one.
+
 Records are treated field by field. Each innermost field is a *part*, and `at` is always the path of a part: the name of
 its variable, then field indexes. A *shape* is an inferred type, and a *slot* a hidden variable with the contents of a
 mutable object (see `values.heap`).
@@ -94,7 +98,11 @@ class LoopTranslator:
         """Whether an iteration adds to a set that was assumed to be always empty."""
 
     def translate(self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]) -> tuple[Handler, Evaluator]:
-        """Return a handler whose moves are the iterations, and the evaluator that has their obligations."""
+        """Return a handler whose moves are the iterations, and the evaluator that has their obligations.
+
+        `call(at_loop)` executes the method along this path, with the function `at_loop` in place of the loop. Raises
+        Unsupported, or ChangesMore if the caller must translate the method again.
+        """
         self.fields = dict(split_parts(self.state))
         for _ in range(_MAX_WIDENINGS):
             with suppress(_Widened):
@@ -118,6 +126,7 @@ class LoopTranslator:
                 raise
         if shape != self.protocol.state:
             return self.handler, self.evaluator  # the caller starts again with the wider shape
+        # The steps keep only the state, so the outcome must not depend on anything else that the loop computes.
         if self.fills_set:
             raise Unsupported("the loop fills a set that is not in the state", STATE_ADVICE)
         if any(s.name.startswith(RESULT_PREFIX) for s in symbols_in(result.state)):
@@ -125,6 +134,7 @@ class LoopTranslator:
         for formula, text, location in last.evaluator.obligations:
             if any(s.name.startswith((VARIABLE_PREFIX, RESULT_PREFIX)) for s in formula.symbols):
                 raise Unsupported(f"the code after a loop relies on this: {text}", "move it into the loop").at(location)
+        # Divide the packets and deliveries of the returned Step among the paths through the body that add them.
         count = len(self.iterations)
         packets, delivered = (self.results.by_iteration(one, count) for one in (result.packets, result.delivered))
         self.handler.moves = list(map(self._build_move, self.iterations, packets, delivered))
@@ -154,7 +164,11 @@ class LoopTranslator:
                 call.evaluator.require(condition, text)
 
     def _state_with(self, path: ExecutionPath, values: dict[PartPath, Value]) -> Value:
-        """Return the state in which each home has the value of its variable."""
+        """Return the state in which each home has the value of its variable.
+
+        `values` has a value for each part. It is converted to the class of its field, such as a list to a tuple. Fields
+        that are no home stay as they are.
+        """
         new = {}
         for at, home in self.homes.items():
             value, field = values[at], self.fields[home]
@@ -189,7 +203,12 @@ class LoopTranslator:
         call.carried.set_parts(self.probes)
 
     def _find_homes(self, state: Value) -> None:
-        """Find the field of the returned state that holds each probe. Raises Unsupported if a probe was altered."""
+        """Find the field of the returned state that holds each probe. Raises Unsupported if a probe was altered.
+
+        If the returned state has the probe of `clock` unchanged in a field, that field is the home of `clock`. Storing
+        `clock + 1`, or storing `clock` twice, is refused: an iteration must be able to read the variable from one field
+        and write it back there.
+        """
         constants, self.constants = self.constants, {}
         for home, field in loop_variables.split_like(state, self.state, ()):
             probe_symbols = {s for s in symbols_in(field) if s.name.startswith(VARIABLE_PREFIX)}
@@ -197,12 +216,16 @@ class LoopTranslator:
                 if at in self.homes or not _has_same_contents(field, self.probes[at]):
                     raise Unsupported(f"{at[0]} is changed again after the loop", "store it as the loop leaves it")
                 self.homes[at] = home
+            # A variable that the loop only reads, and that this field stores, can be read from the field too.
             if symbols_in(field) and not probe_symbols:
                 self.constants |= {at: self.fields[home] for at, x in constants.items() if _is_stored_as(x, field)}
 
     def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
-        """In place of the loop, execute each path through its body from an arbitrary state, into `iterations`. Then
-        give the variables values that stand for the outcome of any number of iterations."""
+        """Run in place of the loop: execute each path through its body from an arbitrary state, into `iterations`.
+
+        Afterwards the variables get values that stand for the outcome of any number of iterations, and the code after
+        the loop runs on those.
+        """
         scope, initial = call.evaluator.scope, call.carried.parts
         before, carried = dict(scope.variables), call.carried
 
@@ -217,6 +240,7 @@ class LoopTranslator:
         dead = [name for name in carried.names if name not in live]
         for iterator in call.evaluator.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
+        # A variable whose value is an error raises that error when the code reads it.
         unreadable: dict[PartPath, Value] = {}
         unreadable |= {(n,): Unsupported(f"{n} is carried between iterations", STATE_ADVICE) for n in dead}
 
@@ -274,7 +298,11 @@ class LoopTranslator:
         call.carried.set_parts(self.probes | self._abstract_results(initial) | unreadable)
 
     def _widen_probes(self) -> None:
-        """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
+        """Widen the shape of each probe to cover its value after every iteration. Raises _Widened if a shape has grown.
+
+        The code in and after the loop was executed only for values of the old shapes, so it must then be executed
+        again.
+        """
         before = dict(self.shapes)
         for iteration, (at, probe) in product(self.iterations, self.probes.items()):
             if at in iteration.results:
@@ -284,7 +312,11 @@ class LoopTranslator:
             raise _Widened
 
     def _abstract_results(self, first: dict[PartPath, Value]) -> dict[PartPath, Value]:
-        """Return the result lists after each path of the body has run twice, so that any reordering shows."""
+        """Return the values of the result lists after the loop, given the values `first` of all parts before it.
+
+        If the paths through the body append A and B, a list becomes its first items followed by A, B, A, B. With each
+        path there twice, `ResultLists.by_iteration` notices code after the loop that reorders or groups the items.
+        """
         found: dict[PartPath, Value] = {}
         for at, start in self.result_lists.items():
             added = [appended_items(start, iteration.results[at]) for iteration in self.iterations]
@@ -321,9 +353,15 @@ class LoopTranslator:
         return replace(Move(bound, *effects.items), next_loop=self.handler if iteration.continues else None)
 
     def _require_others_stay(self, iteration: BufferIteration, entries: Branch, state: Value) -> None:
-        """Require that handling one of the `entries` of an inner loop leaves the others unchanged."""
+        """Require that handling one of the `entries` of an inner loop leaves the others unchanged.
+
+        Python computes the list of `for p in ready:` once, but each step chooses from the ready entries of its own
+        state. The steps cover the real run if every other entry of `ready` is still ready, and has the same contents,
+        in the `state` after this step.
+        """
         if set(loop_variables.free_variables(SymCollection(object, (entries,)))) - {ME, *OUTER_VARIABLES}:
             raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
+        # `in_next_state` turns a formula about the state before the step into one about the state after it.
         after = {c.symbol: c.value for c in to_cells(self.protocol.state, state, STATE, iteration.evaluator.require)}
         other, in_next_state = entries.freshen(), partial(smt.expand, definitions=after)
         try:
@@ -398,7 +436,12 @@ def _has_same_contents(field: Value, value: Value) -> bool:
 
 
 def _abstract_outer_values(term: smt.Term) -> smt.Term:
-    """Replace the scalars from outside the state by variables. Raises Unsupported for other outside values."""
+    """Replace the scalars from outside the state by variables. Raises Unsupported for other outside values.
+
+    For example, an iteration may read the sender of the packet whose arrival started the loop. The state does not
+    record that sender, so the step allows any value for it. That adds behaviours and loses none. A vector or a set from
+    outside is a function with arguments, for which no variable can stand.
+    """
     prefixes = (PRE_STATE, VARIABLE_PREFIX, RESULT_PREFIX, CONTROL, SIGNAL)
     foreign = [s for s in term.symbols if s.name.startswith(prefixes)]
     if any(s.name.startswith(RESULT_PREFIX) for s in foreign):

@@ -99,7 +99,10 @@ class LoopSummary:
         return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
 
     def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
-        """Return whether two iterations with one key, in either order, equal the one with the greater number alone."""
+        """Return whether two iterations with one key, in either order, equal the one with the greater number alone.
+
+        That holds for `top[k] = max(top[k], t)` with `number` t, but not for `top[k] = t`, where the last one wins.
+        """
         smaller = {number: smt.fresh(smt.INT)}
         by_greater = {cell.symbol: cell.value for cell in group}
         by_smaller = {s: smt.substitute(value, smaller) for s, value in by_greater.items()}
@@ -116,7 +119,10 @@ class LoopSummary:
         return is_valid(smt.implies(both, smt.and_(*same)))
 
     def _summarise_flag(self, cell: Cell) -> Term | None:
-        """Return the final value of a Boolean that iterations switch in one direction only; else None."""
+        """Return the final value of a Boolean that iterations switch in one direction only; else None.
+
+        `if late(k): ready = False` gives `ite(exists k. late(k), False, ready)`, where k ranges over the items.
+        """
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         old = symbol(*symbol.axes)
         reads_others = set(smt.find_applications(cell.value, self.changing)) - {old}
@@ -133,7 +139,11 @@ class LoopSummary:
         return None
 
     def _summarise_sum(self, cell: Cell) -> Term | None:
-        """Return the final value of a number to which each iteration adds an independent amount; else None."""
+        """Return the final value of a number to which each iteration adds an independent amount; else None.
+
+        `if late(k): count += 1` gives `count + sum(ite(late(k), 1, 0))` over the items k. The amount is the result of
+        an iteration that starts from 0; Z3 confirms that it adds the same to any other number.
+        """
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         if symbol.sort != smt.INT or cell.present is not smt.TRUE or self.stops is not smt.FALSE:
             return None
@@ -144,7 +154,11 @@ class LoopSummary:
         return smt.arithmetic("+", old, smt.sum_(bound, smt.ite(test, increment, smt.ZERO)))
 
     def _summarise_grouping(self, cell: Cell, variable_cells: list[Cell]) -> Term | None:
-        """Return the final membership predicate of a set or dict that iterations only add to; else None."""
+        """Return the final membership predicate of a set or dict that iterations only add to; else None.
+
+        After `for k, t in items: groups.setdefault(k, set()).add(t)`, the set of k has t if it had t before, or if some
+        iteration adds it.
+        """
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
             return None

@@ -92,7 +92,11 @@ AnyPath = TypeVar("AnyPath", bound=ExecutionPath)
 
 
 def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
-    """Yield all paths; `follow` executes the first one that begins with the given decisions. Raises Unsupported."""
+    """Yield all paths; `follow` executes the first one that begins with the given decisions. Raises Unsupported.
+
+    For two independent tests, the prefixes are [], [False], [True, False] and [False, False], which give the paths with
+    the outcomes (True, True), (False, True), (True, False) and (False, False).
+    """
     prefixes: list[list[bool]] = [[]]
     for prefix in prefixes:
         yield (path := follow(prefix))
