@@ -8,8 +8,12 @@
         else:                                  Q.append(p)                else:
             Q.append(p); skipped += 1                                         i += 1
 
-The body is a tree of `if` statements. A *skipping* leaf leaves the entry in the queue, and any other *handles* it. The
-`while` loops end once all entries were skipped in a row, so they become
+A hold-back queue has the packets (*entries*) that a process has received but cannot deliver yet. The loops above are,
+from left to right, a rotating search, a single pass, and a search by index. Symbolic execution can describe "some entry
+of Q" by a formula, but not these counters and rotations, so the rewriting removes them.
+
+The body is a tree of `if` statements, and a *leaf* is one of its innermost blocks. A leaf either *skips* the entry,
+which stays in the queue, or *handles* it. The `while` loops end once all entries were skipped in a row, so they become
 
     while True:
         for p in Q:
@@ -17,9 +21,12 @@ The body is a tree of `if` statements. A *skipping* leaf leaves the entry in the
         else:
             break
 
-That is exact only if skipping has no effect; `buffer_iteration` checks that for a loop marked `is_search`. Conditions
-that depend on values are checked by calls of the evaluator (`Intrinsic`). Where rotation changes the order of the
-queue, the formulas forget that order.
+That is exact only if skipping has no effect; `loops.buffer_iteration` checks that for a loop marked `is_search`. Where
+rotation changes the order of the queue, the formulas forget that order, and so cover every order.
+
+This module sees only syntax. For conditions on values it inserts calls of *intrinsics* (see `library.intrinsics`),
+checks that make symbolic execution refuse the model if they fail. The examples below leave these calls out. The
+variables that it introduces have spaces in their names, so that they cannot clash with those of the model.
 
 A function that handles one entry and then calls itself becomes the same loop. A loop over `enumerate(Q)` loses its
 index if that only serves to remove the entry.
@@ -72,7 +79,12 @@ def find_queue_of_removal(node: ast.AST) -> ast.expr | None:
 
 
 def _rewrite_loop(loop: ast.stmt, before: Block, function: ast.FunctionDef) -> Block:
+    """Return the statements that replace a loop. Raises _NoMatch if the statement is none of the known forms.
+
+    `before` has the earlier statements of the same block, where a counter must be set to 0.
+    """
     match loop:
+        # `for i in range(len(Q))`: a search by index if the loop reads i, and otherwise a single pass.
         case ast.For(ast.Name(index), ast.Call(ast.Name("range"), [ast.Call(ast.Name("len"), [queue], [])], []), _, []):
             if index in _names(loop, ast.Load):
                 entry = f"the entry at {index}"
@@ -81,7 +93,8 @@ def _rewrite_loop(loop: ast.stmt, before: Block, function: ast.FunctionDef) -> B
             return [_require_builtins("len", "range"), *_rewrite_pass(queue, loop.body)]
         case ast.For(ast.Tuple([ast.Name(index), ast.Name(entry)]), ast.Call(ast.Name("enumerate"), [queue], [])):
             return [_require_builtins("enumerate"), *_rewrite_enumerate(loop, queue, index, entry, function)]
-        # A queue that a pass may leave rotated has no known order in the first iteration either.
+        # A `while` around a pass that may stop halfway, and so leave the queue rotated. Forget the order before the
+        # `while` too, so that the queue has the same kind of value at the start of every iteration.
         case ast.While(_, body, []) if rotations := [x for x in body if getattr(x, "forgets_order", False)]:
             return [*rotations, loop]
         case ast.While(test, body, []):
@@ -91,13 +104,25 @@ def _rewrite_loop(loop: ast.stmt, before: Block, function: ast.FunctionDef) -> B
             match test:
                 case ast.Compare(ast.Name(counter), [ast.Lt()], [ast.Call(ast.Name("len"), [queue], [])]):
                     _require(_is_place(queue, loop) and _starts_at_zero(counter, before))
+                    # The counter disappears, so its only use outside the loop must be `counter = 0`.
                     _require(_names(function).count(counter) == _names(loop).count(counter) + 1)
                     return [_require_builtins("len"), *_rewrite_search(queue, counter, body)]
     raise _NoMatch
 
 
 def _rewrite_pass(queue: ast.expr, body: Block) -> Block:
-    """Rewrite the body of `for _ in range(len(queue))`. A whole pass keeps the order of the entries that stay."""
+    """Rewrite the body of `for _ in range(len(queue))`, which pops each entry once and may append it again.
+
+        for _ in range(len(Q)):        for p in list(Q):
+            p = Q.popleft()                if ready(p):
+            if ready(p):                       Q.remove(p)
+                deliver(p)                     deliver(p)
+            else:
+                Q.append(p)
+
+    A whole pass keeps the order of the entries that stay. A `break` or `return` may leave the queue rotated, so its
+    order is then forgotten.
+    """
     entry, rest = _split_popped(queue, body)
     keep = f"{ast.unparse(queue)}.append({entry})"
     has_break = _has_exit(rest)
@@ -105,6 +130,7 @@ def _rewrite_pass(queue: ast.expr, body: Block) -> Block:
     def leaf(block: Block) -> Block:
         others = [x for x in block if ast.unparse(x) != keep]
         _require(len(block) - len(others) < 2)
+        # If the leaf appends the entry again, the pop and the append cancel out. Otherwise it removes the entry.
         if len(others) < len(block):
             _require(not _has_exit(block[: list(map(ast.unparse, block)).index(keep)]))  # the entry would be lost
             return [*_hide(queue), *others]
@@ -118,20 +144,37 @@ def _rewrite_pass(queue: ast.expr, body: Block) -> Block:
 
 
 def _rewrite_enumerate(loop: ast.For, queue: ast.expr, index: str, entry: str, function: ast.FunctionDef) -> Block:
-    """Rewrite `for index, entry in enumerate(queue)` if the index only serves to remove the entry."""
+    """Rewrite a loop whose index only serves to read and remove the entry, so that it needs no index.
+
+        for i, p in enumerate(Q):        for p in Q:
+            if ready(p):                     if ready(p):
+                del Q[i]                         Q.remove(p)
+                break                            break
+
+    The same applies to `for i in range(len(Q))`, where `entry` is a new name for `Q[i]`.
+    """
     _require(_is_place(queue, loop) and entry not in _names(ast.Module(loop.body, []), ast.Store))
     removals = (f"del {ast.unparse(queue)}[{index}]", f"{ast.unparse(queue)}.pop({index})")
     _require(any(isinstance(x, ast.Delete | ast.Call) and ast.unparse(x) in removals for x in _walk(loop.body)))
     take_snapshot, *body = _without_index(queue, index, entry, loop.body)
+    # No use of the index may remain, in the new body or outside the loop.
     _require(index not in _names(ast.Module(body, [])) and _names(function).count(index) == _names(loop).count(index))
     search = ast.For(ast.Name(entry, ast.Store()), queue, body, loop.orelse)
     return [_intrinsic("enter_queue", queue, None, False), take_snapshot, search]
 
 
 def _rewrite_recursion(function: ast.FunctionDef) -> Block:
-    """Rewrite a function that handles the first ready entry, and then calls itself with the same arguments.
+    """Return a loop as the new body of a function that handles the first ready entry and then calls itself.
 
-    It may end with `return [item] + itself()` if it returns `[]` otherwise.
+        def drain(Q, out):               def drain(Q, out):
+            for p in Q:                      while True:
+                if ready(p):                     for p in Q:
+                    ...                              if ready(p): ...; break
+                    return drain(Q, out)         else: break
+
+    The call must be the last action and pass the parameters unchanged, so it equals a jump to the start. The function
+    may also end with `return [item] + drain(Q)` if it returns `[]` otherwise; the loop then collects the items. Raises
+    _NoMatch for any other function.
     """
     body = [x for x in function.body if not (isinstance(x, ast.Expr) and isinstance(x.value, ast.Constant))]
     names = [x.arg for x in function.args.args]
@@ -145,6 +188,7 @@ def _rewrite_recursion(function: ast.FunctionDef) -> Block:
             ends_with = ast.unparse(last[0]) if last else "return"
         case _:
             raise _NoMatch
+    # `taken` handles a ready entry. It must end with the recursive call, in one of three forms.
     match taken:
         case [*steps, ast.Expr(call), ast.Return(None) | ast.Break()] if ends_with == "return":
             items = []
@@ -171,7 +215,15 @@ def _rewrite_recursion(function: ast.FunctionDef) -> Block:
 
 
 def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
-    """Rewrite the body of `while counter < len(queue)`, which rotates the queue or else indexes it by the counter."""
+    """Rewrite the body of `while counter < len(queue)`, which rotates the queue or else indexes it by the counter.
+
+    The result is the `while True` loop of the module's docstring. The *marks* of a leaf, its statements that change the
+    counter or put the entry back, say what it does with the entry:
+
+        counter += 1, and Q.append(p) if rotating     skips it
+        counter = 0                                   handles it, and starts the search again
+        no mark (only if rotating)                    drops it, for example as a duplicate
+    """
     _require(not _has_exit(body))
     step, reset = f"{counter} += 1", f"{counter} = 0"
     try:
@@ -195,12 +247,14 @@ def _rewrite_search(queue: ast.expr, counter: str, body: Block) -> Block:
         leave = [_assign(found, ast.Constant(True)), ast.Break()]
         if marks == [reset]:
             return [*taken, *others, *leave]
-        # The entry is dropped, and the count of skipped ones goes on. So nothing else may change.
+        # The entry is dropped. The original goes on counting, whereas the new loop tests the skipped entries again. The
+        # two agree only if those tests give the same results, so nothing else may change.
         _require(rotates and not marks and not _names(ast.Module(others, []), ast.Store))
         drops.append(block)
         return [*hide, *others, *taken, *leave]
 
     tree = _map_leaves(rest, is_mark, leaf, hide)
+    # Rewrite again, now also forbidding changes of objects while the queue is hidden.
     if drops:
         hide = _hide(queue, is_read_only=True)
         tree = _map_leaves(rest, is_mark, leaf, hide)
@@ -225,9 +279,18 @@ def _show_at_exits(block: Block) -> Block:
 def _map_leaves(
     block: Block, is_mark: Callable[[ast.stmt], bool], leaf: Callable[[Block], Block], hide: Block
 ) -> Block:
-    """Turn a loop body into a tree in which no marked statement is inside a further `if`, and rewrite its leaves.
+    """Turn a loop body into a tree of `if` statements, and rewrite each leaf with the function `leaf`.
 
-    `hide` comes before the tests. Raises _NoMatch if a marked statement is anywhere else than in a leaf.
+    The statements after an `if` are copied into both its branches, so that each leaf shows all that happens to the
+    entry. `is_mark` recognises the statements that the caller must find in the leaves, here `i += 1`:
+
+        if ready(p):          if ready(p):
+            deliver(p)            deliver(p)
+            continue          else:
+        i += 1                    i += 1
+
+    The statements `hide` are inserted before the tests. Raises _NoMatch if there is no marked statement, if one is
+    inside a statement other than `if`, or if there are more than MAX_LEAVES leaves.
     """
     leaves = 0
 
@@ -272,7 +335,11 @@ def _queue_class(body: Block) -> type:
 
 
 def _without_index(queue: ast.expr, counter: str, entry: str, body: Block) -> Block:
-    """Replace `queue[counter]`, `queue.pop(counter)` and `del queue[counter]` by code that names the entry."""
+    """Replace `queue[counter]`, `queue.pop(counter)` and `del queue[counter]` by code that names the entry.
+
+    The first statement returned takes a snapshot of the queue. Each replaced use checks that the queue still equals the
+    snapshot, since otherwise the index might point to another entry.
+    """
     text, snapshot = ast.unparse(queue), f"the queue at {counter}"
 
     def checked(name: str) -> ast.expr:
@@ -316,6 +383,7 @@ def _is_place(queue: ast.expr, loop: ast.stmt) -> bool:
 
 
 def _names(node: ast.AST, context: type = ast.expr_context) -> list[str]:
+    """Return each occurrence of a variable; only the reads for `ast.Load`, only the assignments for `ast.Store`."""
     return [x.id for x in ast.walk(node) if isinstance(x, ast.Name) and isinstance(x.ctx, context)]
 
 
@@ -324,19 +392,23 @@ def _walk(block: Block) -> Iterator[ast.AST]:
 
 
 def _has_exit(block: Block) -> bool:
+    """Return whether the block contains `break` or `return`, at any depth."""
     return any(isinstance(node, ast.Break | ast.Return) for node in _walk(block))
 
 
 def _require(fits: bool) -> None:
+    """Give up the current rewriting, by raising _NoMatch, unless the condition holds."""
     if not fits:
         raise _NoMatch
 
 
 def _call(function: Any, *args: Any) -> ast.expr:
+    """Build a call of the function object itself, whatever its name means in the model."""
     return ast.Call(ast.Constant(function), [x if isinstance(x, ast.expr) else ast.Constant(x) for x in args], [])
 
 
 def _intrinsic(name: str, *args: Any) -> ast.stmt:
+    """Build the statement that calls the named function of `library.intrinsics`."""
     return ast.Expr(_call(Intrinsic(name), *args))
 
 
@@ -349,11 +421,16 @@ def _remove(queue: ast.expr, entry: str) -> ast.stmt:
 
 
 def _show() -> ast.stmt:
+    """Build the statement that undoes `_hide`."""
     return _intrinsic("show_queue")
 
 
 def _hide(queue: ast.expr, is_read_only: bool = False) -> Block:
-    """Return the statements after which the queue cannot be read: Python has it without the entry, and rotated."""
+    """Return the statements after which any use of the queue is refused, until `_show`.
+
+    At this point the original code has popped the entry and rotated the queue, and the new code has not, so a read
+    would tell them apart. With `is_read_only`, changes of existing objects are refused too.
+    """
     return [_show(), _intrinsic("hide_queue", queue, is_read_only)]
 
 

@@ -30,6 +30,8 @@ def desugar(tree: ast.Module) -> ast.AST:
 
 
 class _Rewriter(ast.NodeTransformer):
+    """Applies `_rewrite_statement` to every node, inner nodes first."""
+
     def visit(self, node: ast.AST) -> Any:
         found = [ast.copy_location(one, node) for one in _rewrite_statement(self.generic_visit(node))]
         return found or node
@@ -96,7 +98,10 @@ def _is_place(node: ast.expr, without: str) -> bool:
 
 
 def _find_missing(known: Any, items: Any) -> Any:
-    """Return what `for x in items: if x not in known: known.append(x)` appends. It is executed symbolically."""
+    """Return what `for x in items: if x not in known: known.append(x)` appends. It is executed symbolically.
+
+    The last assertion excludes repeated items: the loop would append one of them, but `missing` would have both.
+    """
     assert isinstance(known, list)
     missing = [x for x in items if x not in known]
     assert all(missing.count(x) == 1 for x in missing)

@@ -30,6 +30,7 @@ def match_to_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
     rest: list[ast.stmt] = []
     if sum(case.guard is not None for case in node.cases) > MAX_GUARDS:
         return []
+    # Build the chain from its end. `rest` has the later cases, which run if the pattern or its guard fails.
     for case in reversed(node.cases):
         body: list[ast.stmt] = []
         try:
@@ -42,7 +43,11 @@ def match_to_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
 
 
 def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> ast.expr:
-    """Build the test that the subject matches, and add the pattern's assignments to `bindings`."""
+    """Build the test that the subject matches, and add the pattern's assignments to `bindings`.
+
+    For the pattern `[0, t]` and the subject s, the test says that s is a sequence with `len(s) == 2 and s[0] == 0`, and
+    the assignment is `t = s[1]`. Raises _UnsupportedPattern.
+    """
     match pattern:
         case ast.MatchValue(value):
             return ast.Compare(subject, [ast.Eq()], [value])

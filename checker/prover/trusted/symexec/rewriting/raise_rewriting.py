@@ -36,6 +36,7 @@ def move_raises_out_of_loops(tree: ast.Module) -> ast.Module:
 
 
 def _caught_names(tree: ast.Module) -> Iterator[str]:
+    """Yield each name in the head of an `except` or a `with`, which includes the errors of `suppress(...)`."""
     for node in ast.walk(tree):
         match node:
             case ast.ExceptHandler(ast.expr() as named) | ast.withitem(named):
@@ -43,6 +44,8 @@ def _caught_names(tree: ast.Module) -> Iterator[str]:
 
 
 class _Mover(ast.NodeTransformer):
+    """Rewrites the `for` loops, inner ones first. `caught` has the names of the errors that the file may catch."""
+
     def __init__(self, caught: set[str]) -> None:
         self.caught = caught
 

@@ -32,7 +32,10 @@ def body_with_test(loop: ast.While) -> list[ast.stmt]:
 
 
 def normalise_loops(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.stmt]:
-    """Return equivalent statements in which the `while` loops are in normal form."""
+    """Return equivalent statements in which the `while` loops are in normal form.
+
+    Only loops directly among the statements are rewritten. `scope` has the variables of the enclosing function.
+    """
     result: list[ast.stmt] = []
     for node in statements:
         if not isinstance(node, ast.While) or node.orelse:
@@ -52,11 +55,22 @@ def _true_constant(node: ast.stmt) -> ast.expr:
 
 
 def _same_syntax(a: ast.AST, b: ast.AST) -> bool:
+    """Return whether two syntax trees are equal, apart from their source positions."""
     return ast.dump(a) == ast.dump(b)
 
 
 def _hoist_return(loop: ast.While) -> list[ast.stmt]:
-    """Rewrite a loop whose only exit is one `return` as a loop with `break`, followed by that `return`."""
+    """Rewrite a loop whose only exit is one `return` as a loop with `break`, followed by that `return`.
+
+        while True:                  while True:
+            if not ready:                if not ready:
+                return result                break
+            ...                          ...
+                                     return result
+
+    No code runs between the `break` and the new `return`, so the result is the same. Any other loop is returned as it
+    is.
+    """
     exits: list[ast.stmt] = []
 
     def visit(block: list[ast.stmt]) -> None:
@@ -69,6 +83,7 @@ def _hoist_return(loop: ast.While) -> list[ast.stmt]:
                 visit(getattr(owner, name))
 
     visit((rewritten := deepcopy(loop)).body)
+    # `visit` misses the exits within a `match`, and a `return` in the body of an inner loop.
     is_plain = not any(isinstance(n, ast.Match | ast.Return) for n in walk_scope(rewritten.body))
     if is_plain and _same_syntax(loop.test, _true_constant(loop)) and [type(node) for node in exits] == [ast.Return]:
         return [rewritten, *exits]
@@ -76,7 +91,12 @@ def _hoist_return(loop: ast.While) -> list[ast.stmt]:
 
 
 def _remove_eagerly(body: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
-    """Rewrite a loop body so that an inner `for` removes each buffer entry in the iteration that handles it."""
+    """Rewrite a loop body so that an inner `for` removes each buffer entry in the iteration that handles it.
+
+    Handling one entry becomes one step, and the buffer must be up to date after each step. Three patterns are tried,
+    and the first that fits is rewritten: collecting the entries that stay in a new list, subtracting a set afterwards,
+    and filtering the buffer just before or after the `for`.
+    """
     for i, node in enumerate(body):
         if isinstance(node, ast.For):
             after = ast.unparse(body[i + 1]) if i + 1 < len(body) else ""
@@ -123,7 +143,12 @@ def _with_else(loop: ast.For) -> ast.For:
 
 
 def _hide_buffer(buffer: ast.expr, loop: ast.For, scope: Scope) -> tuple[list[ast.stmt], list[ast.stmt], bool]:
-    """Return the statements that hide a buffer from a loop's body and show it again, and whether that is enough."""
+    """Return (hide, show, is_safe), which keep a loop's body from seeing that its buffer now shrinks at other times.
+
+    For a field such as `state.buffer`, any read between the statements `hide` and `show` is refused; a jump could skip
+    `show`, so it is unsafe. A plain variable needs no statements: it is safe if the body has no jump and cannot mention
+    it. The caller must not rewrite the loop unless `is_safe`.
+    """
     match buffer:
         case ast.Attribute(ast.Name(root), field) | ast.Subscript(ast.Name(root), ast.Constant(str(field))):
             hide, show = ([_call_check("hide_field", loop, root, repr(field), x)] for x in ("True", "False"))
@@ -134,10 +159,16 @@ def _hide_buffer(buffer: ast.expr, loop: ast.For, scope: Scope) -> tuple[list[as
 
 
 def _rewrite_filtered_list(before: list[ast.stmt], removal: ast.stmt, loop: ast.For, scope: Scope) -> ast.For | None:
-    """Rewrite `for p in ready: ...` next to the `removal`, `buffer = [x for x in buffer if x not in ready]`.
+    """Rewrite a loop over `ready` and the adjacent statement `removal`, so that each iteration removes its own entry.
 
-    Each iteration then removes its own entry. The removal may also repeat the test by which one of the statements
-    `before` it has chosen `ready`, negated. Returns None if the statements do not fit.
+        buffer = [x for x in buffer if x not in ready]        for p in ready:
+        for p in ready:                                           buffer = [*buffer]
+            deliver(p)                                            buffer.remove(p)
+                                                                  deliver(p)
+
+    The buffer is copied because the original makes a new list too, and leaves the old one unchanged. The removal may
+    also say `if not test(x)`, if the statements `before` it end with `ready = [x for x in buffer if test(x)]`. Returns
+    None if the statements do not fit.
     """
     match removal, loop:
         case (
@@ -176,6 +207,7 @@ def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> 
             # `before` must be `rest = []`, and `rest` may occur only there, in the `append` and in `after`.
             is_safe = is_safe and rest != before and _count_uses(rest, scope) == 3
             is_safe = is_safe and p not in assigned_names([*first, test])
+            # `kept` is the side of the `if` that ends with `rest.append(p)`; `taken` is the other side.
             for taken, kept in ((yes, no), (no, yes)) if is_safe else ():
                 if list(map(ast.unparse, kept[-1:])) == [f"{rest}.append({p})"] and p not in assigned_names(kept):
                     removal = (_parse_statement(x, loop) for x in (f"{buffer} = {buffer}[:]", f"{buffer}.remove({p})"))
@@ -209,5 +241,8 @@ def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast
 
 
 def _is_independent_of(loop: ast.For, names: list[str], scope: Scope) -> bool:
-    """Return whether the loop has no `break` or `continue`, and no iteration uses these variables."""
+    """Return whether the loop has no `break` or `continue`, and no iteration uses these variables.
+
+    A variable that a nested function captures counts as used, since the body might call that function.
+    """
     return not has_jump(loop.body) and {*mentioned_names(*loop.body), *scope.captured}.isdisjoint(names)
