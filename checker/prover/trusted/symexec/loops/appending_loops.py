@@ -104,11 +104,17 @@ class AppendingLoops(Extension):
         return {name: list(added) for name, added in self._recording.additions.items()} if self._recording else {}
 
     def _append_for_all(self, node: ast.For, branch: Branch) -> None:
-        """Execute the iterations for one branch of the items: a single item, or a part of a queue."""
+        """Execute the iterations for one branch of the items: a single item, or a part of a queue.
+
+        `first` has what an iteration adds when it starts from the values before the loop. `second` has what it adds
+        after all earlier items have made their `first` additions. Raises _NotIndependent unless the two are provably
+        equal.
+        """
         obligations = len(self.evaluator.obligations)
         first = self._record_iteration(node, branch, lambda: None)
         if branch.bound:
             del self.evaluator.obligations[obligations:]  # those of the second execution cover every iteration
+            # `twin` is a second arbitrary item of the queue, and `is_earlier` says that it precedes the current one.
             names = {x: smt.fresh(x.sort) for x in branch.bound}
             twin = Branch(tuple(names.values()), smt.TRUE, None, branch.ahead)
             is_earlier = smt.and_(twin.is_ahead_of(branch), smt.not_(smt.all_equal(twin.bound, branch.bound)))
@@ -150,7 +156,8 @@ class AppendingLoops(Extension):
                 execute_iteration(self.evaluator, node, branch.item)
         finally:
             self._recording = None
-        # Nothing else may have changed, but for other names of a changed object, which the real change loses again.
+        # The body may change only what was recorded, its temporary variables, and slots that became unreadable (LOST)
+        # as aliases of a changed object. The final write of the additions makes those unreadable again.
         lost = {one.slot for one in heap.writes[writes:] if one.how == LOST}
         changed = {name for name, value in before.items() if scope.variables.get(name) is not value}
         if changed - recording.additions.keys() - lost - (set(rebound) - names):
@@ -178,7 +185,11 @@ class AppendingLoops(Extension):
         proceed(target, part, value, how)
 
     def _record(self, recording: _Recording, name: str, new: Value, writer: Callable[[Value], None]) -> None:
-        """Record what `new` has more than the variable or slot `name`. Raises _NotIndependent for another change."""
+        """Record the items that `new` appends to the value of the variable or slot `name`.
+
+        After `if m not in past: past.append(m)`, the addition is the item m with the test `m not in past`. Raises
+        _NotIndependent for any other change, such as a removal or a reordering.
+        """
         old, outer = self.evaluator.read(name), smt.conjuncts(recording.outer_path)
         is_plain = sym.is_a(old, tuple, list, dict, *sym.SETS) and sym.is_a(new, old.kind)
         if (

@@ -57,12 +57,14 @@ def execute_loop(evaluator: Evaluator, node: ast.For, items: Value, source: Loop
     is_queue = isinstance(items, SymCollection) and items.ordered and evaluator.choices and not evaluator.depth
     if is_queue and not source.is_lazy and (search := _split_search(node)):
         return _execute_search(evaluator, node, items, *search)
+    # A concatenation such as `xs + ys`: summarise one loop for each branch. The body may only add to collections.
     if isinstance(items, SymCollection) and len(items.branches) > 1 and not _has_exit(node):
         for branch in items.branches:
             summarise_loop(evaluator, node, replace(items, branches=(branch,)), source, only_appends=True)
         return FALLS_THROUGH
     if isinstance(items, SymCollection):
         return summarise_loop(evaluator, node, items, source)
+    # The length is known, so unroll the loop. `reached` is the condition that no earlier iteration has left it.
     reached, exits, start = smt.TRUE, [], len(evaluator.heap.writes)
     for item in items.items:
         if reached is not smt.FALSE:
@@ -78,7 +80,11 @@ def execute_loop(evaluator: Evaluator, node: ast.For, items: Value, source: Loop
 def _execute_search(
     evaluator: Evaluator, node: ast.For, queue: SymCollection, test: ast.expr, body: list[ast.stmt]
 ) -> Flow:
-    """Execute a loop that runs `body`, which returns, for the first item of a queue that passes the test."""
+    """Execute a loop that runs `body`, which returns, for the first item of a queue that passes the test.
+
+    `for p in queue: if ready(p): return f(p)` runs as `found = [p for p in queue if ready(p)]`, followed by `if found:
+    return f(found[0])`.
+    """
 
     def passing(item: Value) -> Value:
         evaluator.assign(node.target, item)
@@ -119,6 +125,7 @@ def _execute_padded(evaluator: Evaluator, node: ast.For, items: SymCollection, s
     if reached is smt.FALSE:
         return Flow(reached, exits)
     with evaluator.assuming(reached), evaluator.in_statement():
+        # If the first iteration may have changed the collection, the remaining items must provably be the same.
         is_stale = disturbs_source(evaluator, node, source, {one.slot for one in evaluator.heap.writes[start:]})
         others = evaluator.resolve(rest(items))
         if is_stale and not is_valid(

@@ -56,8 +56,9 @@ def evaluate_source(evaluator: Evaluator, node: ast.For) -> tuple[Value, LoopSou
     ):
         raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
     iterable = evaluator.unwrap(evaluator.evaluate(node.iter))
-    # A plain collection depends on its own slots only. Lazy items may depend on each object that the head reaches
-    # or creates; with a hidden reader, also on all that existed when that was made.
+    # A plain collection depends on its own slots only. Lazy items may depend on each object that the expression after
+    # `in` reaches or creates. If it uses an iterator or a local function (`hidden`), they may also depend on each
+    # object that existed when that iterator or function was created.
     if not (is_lazy := isinstance(iterable, OneShotIterator) or _is_object(iterable)):
         watched = [slot for one in sym.origins_of(iterable) for slot in one.site.initial]
     elif hidden:

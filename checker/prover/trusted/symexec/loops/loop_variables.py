@@ -27,6 +27,7 @@ PartPath = tuple[str | int, ...]
 
 
 def _has_parts(value: Value) -> bool:
+    """Return whether `split_parts` splits the value, as it does records and most tuples of a known length."""
     if sym.is_a(value, tuple) and isinstance(value, SymTuple):
         return bool(value.items) and not sym.is_a(value.items[0], Message, Packet, Signal)
     return isinstance(value, SymTuple) and value.kind is not list
@@ -115,8 +116,12 @@ def has_type_of(value: Value, prototype: Value) -> bool:
 
 
 def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
-    """Return the shape in which a Message and processes alone identify a stored entry. An iteration that changes the
-    `count` of `(message, count)` then updates that entry, instead of making another one."""
+    """Return the shape (inferred type) in which only its Message and its processes identify a stored entry.
+
+    Numbers and Booleans next to a Message become contents of the entry, and no longer part of its key. An iteration
+    that changes the `count` of `(message, count)` then updates that entry, instead of making another one.
+    `beside_message` says that the shape is part of an entry that has a Message.
+    """
     if isinstance(shape, shapes.Entries) and shape.kind is dict and isinstance(shape.item, shapes.Fields):
         key, _ = shape.item.parts
         if not has_message(key):  # the numbers of the key are all that identifies the entry
