@@ -201,7 +201,11 @@ def _extract_single_step(evaluator: Evaluator, result: Value, semantic: bool) ->
 
 
 def _select_by_dependency(steps: Branch) -> Branch:
-    """Select the alternative that depends on event DEPENDS_ON."""
+    """Select the alternative that depends on event DEPENDS_ON.
+
+    For `Step(..., depends_on=p) for p in events`, the variable DEPENDS_ON takes the place of p. One Step remains, with
+    the guard that DEPENDS_ON is among the events.
+    """
     depends_on = sym.to_int(sym.field_of(steps.item, "depends_on"))
     solution, test = smt.solve(steps.bound, smt.and_(smt.eq(depends_on, DEPENDS_ON), steps.test))
     if len(solution) < len(steps.bound):
@@ -211,7 +215,11 @@ def _select_by_dependency(steps: Branch) -> Branch:
 
 
 def _extract_control(evaluator: Evaluator, packets: Value, message: SymTuple) -> Value:
-    """Return the control information of the copy to TO."""
+    """Return the control information of the copy to TO, an arbitrary destination of the new message.
+
+    For `[Packet(me, d, message, sent[d - 1]) for d in message.dests]`, solving "d is TO" for d gives `sent(TO)`. That
+    each destination gets exactly one copy, and nobody else gets any, becomes a proof obligation.
+    """
     text, cases = "send transmits one copy of the message to each destination", list[tuple[Term, Value]]()
     for bound, test, item, _ in sym.branches(packets):
         if not sym.is_a(item, Packet):

@@ -55,7 +55,10 @@ KEY_IS_NUMBER = "the key of a buffered message is its sender and its number"
 
 
 class ModelMethod(Extension):
-    """What holds in each method of a protocol, given its `load`: "unicast", "multicast" or "broadcast"."""
+    """Adapts the evaluator to the methods of a protocol, given its `load`: "unicast", "multicast" or "broadcast".
+
+    As in every Extension, a method `on_x` takes over the operation x, and calls `proceed` for the usual behaviour.
+    """
 
     def __init__(self, load: str) -> None:
         self.load = load
@@ -99,6 +102,8 @@ def execute_method(
         protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **{STATE: state})
         return
     arguments = [shapes.arbitrary_value(protocol.state, path)]
+    # After the state comes the input: a signal, a packet that FROM may have relayed, the new message of `send`, or a
+    # packet straight from its sender. `internal` has no input.
     if handler.kind is not None:
         if not overrides(model, SIGNAL):
             error = Unsupported("the model transmits signals and takes none", "define `signal`")
@@ -119,6 +124,7 @@ def execute_method(
         steps = sym.tuple_of()
         if result is not None:
             steps = sym.tuple_of(result) if sym.is_a(result, Step) else iterate(evaluator, result)
+    # A method returns None, one Step, or several. Each branch, `step for bound if test`, becomes one move.
     for bound, test, step, _ in sym.branches(steps):
         with evaluator.assuming(smt.and_(has_result, test)):
             if not sym.is_a(step := evaluator.unwrap(step), Step):
@@ -133,6 +139,7 @@ def execute_method(
         with evaluator.assuming(smt.and_(has_result, test)):
             packets = map_parts(packets, partial(_unwrap_signal, evaluator))
         yield Move(bound, smt.and_(has_result, test), state, packets, delivered)
+        # Record where the new state or a packet may hold one mutable object twice; later steps must allow for that.
         protocol.sharing = widen_sharing(protocol.sharing, smt.and_(has_result, test), **{STATE: state})
         for one in (b.item for b in sym.branches(packets) if sym.is_a(b.item, Packet, Signal)):
             control = {CONTROL if one.kind is Packet else SIGNAL: sym.field_of(one, "control")}
@@ -140,7 +147,10 @@ def execute_method(
 
 
 def _unwrap_signal(evaluator: Evaluator, packet: Value, _name: str, branch: Branch | None) -> Value:
-    """Require that no part of a signal is None here, if it may be elsewhere: each kind of signal has one layout."""
+    """Replace each optional part of a signal by its value, with the obligation that it is not None here.
+
+    Each kind of signal has one fixed layout, so it cannot have optional parts. Other packets stay as they are.
+    """
 
     def unwrap(part: Value, *_: Any) -> Value:
         return map_parts(part, unwrap) if isinstance(part := evaluator.unwrap(part), SymTuple) else part
@@ -177,6 +187,7 @@ def _is_sequence_key(key: Value, value: Value) -> bool:
 
 
 def _as_process(value: Value, role: str) -> Term:
+    """Return the process whose number the value is. Raises Unsupported, naming its `role`, for any other number."""
     found = smt.as_process(value) if isinstance(value, Term) else None
     if found is None or found.offset:
         raise Unsupported(f"{role} is a computed number", "take it from a message, a packet or a loop over all")

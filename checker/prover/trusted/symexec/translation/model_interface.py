@@ -48,7 +48,11 @@ MAX_WIDENINGS = 10
 
 
 def symbolic_message(sender: Term, number: Term) -> SymTuple:
-    """Return the symbolic Message with this sender and number."""
+    """Return the symbolic Message with this sender and number.
+
+    `sender` is a term of the sort PROCESS, and RANK gives its number, the integer that the Python code sees. The
+    destinations are the unknown set of all d with DEST(sender, number, d).
+    """
     d = smt.fresh(PROCESS)
     dests = SymCollection(frozenset, (Branch((d,), DEST(sender, number, d), RANK(d)),), distinct=True)
     return SymTuple(Message, (RANK(sender), number, dests))
