@@ -151,9 +151,19 @@ def test_the_level_may_stand_before_the_line(tmp_path, audit_both_ways, lines, c
     [
         ("version,event_id,attempt 1,a,1 2,b,1 1,a,2", ALLOW, 0),
         ("version,event_id 1,a 2,b 1,c", ALLOW, 12),
-        ("offset,id 1,a 2,b 1,c", ALLOW, 12),
+        ("offset,id 1,a 2,b 1,c", ALLOW, 3),
+        ("offset,id 1,1 2,2 1,3", ALLOW, 0),
+        ("lsn,amount,balance 100,10,10 200,10,20 200,10,30", {}, 3),
+        ("lsn,before,after 100,0,10 200,10,20 200,20,30", {}, 3),
+        ("created,id,type 1,1,created 2,2,paid 2,3,paid", {}, 3),
+        ("version,action 1,applied 2,applied 1,skipped_duplicate", ALLOW, 3),
+        ("version,body 1,a 2,b 1,c", ALLOW, 12),
+        ("raised,event_id,severity 1,a,info 2,b,info 1,c,critical", {}, 3),
+        ("raised,colour,severity 1,red,info 2,red,info 1,blue,critical", {}, 3),
+        ("raised,colour,severity 1,red,info 2,red,info 1,blue,critical", {"field": "status=severity"}, 0),
+        ("version,status,error 1,ok, 2,ok, 1,ok,late", {}, 3),
         ("version,amount,latency_ms 1,5,3 2,6,3 1,5,4", ALLOW, 0),
-        ("version,amount 1,5 2,6 1,7", ALLOW, 12),
+        ("version,amount 1,5 2,6 1,7", ALLOW, 3),
         ("version,colour 1,red 2,red 1,red", ALLOW, 0),
         ("version,colour 1,red 2,red 1,blue", ALLOW, 3),
         ("version,colour 1,red 2,red 1,blue", {}, 12),
@@ -163,12 +173,58 @@ def test_the_level_may_stand_before_the_line(tmp_path, audit_both_ways, lines, c
         ("created,host 1,a 2,a 1,a", ALLOW, 3),
         ("version,amount 1,5 1,6 2,7", {}, 3),
         ("created,amount,seq 1,5,2 1,6,1 2,7,3", {}, 3),
-        ("version,EventId,amount 1,7,1 2,7,1 3,7,1 1,7,2", ALLOW, 12),
+        ("version,EventId,body 1,7,a 2,7,a 3,7,a 1,7,b", ALLOW, 12),
     ],
 )
 def test_equal_positions_are_repeats_only_of_the_same_message(tmp_path, audit_both_ways, text, options, code):
     log = write_log(tmp_path, "".join(f"k,{row}\n" for row in text.split()).replace("k", "key", 1), "x.csv")
     assert audit_both_ways(log, sequence=text.partition(",")[0], key="key", **options)["exit_code"] == code
+
+
+@pytest.mark.parametrize("spell", [lambda items: {"items": items}, json.dumps])
+def test_the_keys_of_an_object_have_no_order(tmp_path, audit_both_ways, spell):
+    assert audit_both_ways(write_reordered_keys(tmp_path, spell), sequence="version", **ALLOW)["exit_code"] == 0
+
+
+def write_reordered_keys(folder, spell):
+    changes = [(1, [{"a": 1, "b": 2}]), (2, []), (1, [{"b": 2, "a": 1}])]
+    return write_records(folder, [{"version": version, "payload": spell(items)} for version, items in changes])
+
+
+@pytest.mark.parametrize("lacking", ["key", "offset", "partition", "topic", "pod", "service"])
+def test_an_error_line_that_lacks_a_field_may_be_about_any_attempt(tmp_path, audit_both_ways, lacking):
+    usual = {"topic": "t", "partition": 0, "key": "k", "pod": "a", "service": "s", "level": "info"}
+    records = [usual | {"offset": offset} for offset in (1, 2, 2, 3, 2)]
+    records[2] |= {"level": "error", "error": "refused"}
+    del records[2][lacking]
+    assert audit_both_ways(write_records(tmp_path, records), **OFFSETS, **ALLOW)["exit_code"] == 3
+
+
+@pytest.mark.parametrize(
+    ("first", "again", "code"),
+    [
+        ({"error_code": "E42"}, {}, 12),
+        ({"status": "failed"}, {}, 12),
+        ({"msg": "handler failed"}, {}, 3),
+        ({"payload": {"a": 1, "b": 1}}, {"payload": {"a": 1, "b": 2}}, 12),
+        ({"colour": "red"}, {"colour": "blue"}, 3),
+        ({"attempt": 1}, {"attempt": 2}, 0),
+    ],
+)
+def test_a_field_counts_even_if_no_sampled_line_has_it(tmp_path, audit_both_ways, monkeypatch, first, again, code):
+    for module in ("readers.detection", "sequences.monitor"):
+        monkeypatch.setattr(f"precede.checker.audit.{module}.SAMPLE_LINES", 20)
+    monkeypatch.setattr("precede.checker.audit.readers.detection.TAIL_BYTES", 100)
+    changes = [*((n, {}) for n in range(25)), (25, first), (26, {}), (25, again), *((n, {}) for n in range(27, 32))]
+    usual = {"level": "info", "msg": "handled", "payload": {"a": 1}}
+    log = write_records(tmp_path, [usual | {"lsn": lsn} | fields for lsn, fields in changes])
+    assert audit_both_ways(log, sequence="lsn", **ALLOW)["exit_code"] == code
+
+
+def test_a_log_too_large_to_search_for_late_fields_says_so(tmp_path, monkeypatch):
+    monkeypatch.setattr("precede.checker.audit.sequences.runner.MAX_SEARCHED_BYTES", 100)
+    log = write_records(tmp_path, [{"offset": n} for n in (*range(2001), 5)])
+    assert "fields that the first records lack" in precede.audit(log, sequence="offset", **ALLOW).as_json()["answer"]
 
 
 def random_changes(seed):
@@ -178,7 +234,7 @@ def random_changes(seed):
         {
             "key": rng.choice("ab"),
             "lsn": number // 8 - rng.choice([0, 0, 0, 1]),
-            "amount": rng.choice([1.5, 2.0]),
+            "payload": {"amount": rng.choice([1.5, 2.0])},
             "colour": rng.choice(["red", "red", "blue"]),
             "attempt": number,
             "error": rng.choice([None] * 9 + ["refused"]),
@@ -191,8 +247,8 @@ def test_ties_repeats_and_regressions_agree_with_their_definitions(tmp_path, aud
     records, expected = random_changes(0), {"ties": 0, "repeats": 0, "regressions": 0}
     taken = [record for record in records if not record["error"]]
     for index, record in enumerate(taken):
-        earlier = {(one["lsn"], one["amount"]) for one in taken[:index] if one["key"] == record["key"]}
-        is_new = (record["lsn"], record["amount"]) not in earlier
+        earlier = {(one["lsn"], one["payload"]["amount"]) for one in taken[:index] if one["key"] == record["key"]}
+        is_new = (record["lsn"], record["payload"]["amount"]) not in earlier
         expected["repeats"] += not is_new
         expected["ties"] += is_new and any(lsn == record["lsn"] for lsn, _ in earlier)
         expected["regressions"] += is_new and any(lsn > record["lsn"] for lsn, _ in earlier)
@@ -212,6 +268,7 @@ def test_spark_gives_the_same_answers(spark, tmp_path):
     mongo = CASES / "mongodb-cluster-time.ndjson"  # the executors parse this one with Python
     assert assert_same(mongo, spark, sequence="clusterTime.$timestamp.t")["exit_code"] == 12
     assert assert_same(write_records(tmp_path, random_changes(1)), spark, sequence="lsn", key="key")["ties"]
+    assert assert_same(write_reordered_keys(tmp_path, json.dumps), spark, sequence="version", **ALLOW)["exit_code"] == 0
 
 
 @pytest.mark.external

@@ -22,7 +22,7 @@ from precede.checker.spark.session import collect_as_arrow
 from ..readers.fields import FieldLayout, is_partition
 from ..readers.message_fields import IDENTITY_MEANINGS
 from ..readers.read_stats import LogSurvey, ReadStats
-from ..readers.records import normalise_table
+from ..readers.records import JSON_OBJECT_MARK, normalise_table
 from ..readers.sources import Log
 from ..sequences.records import list_delivering_processes, select_records
 from ..sequences.rules import SequenceRules
@@ -130,6 +130,9 @@ def _select_columns(fields: Fields, layout: FieldLayout, shared: list[str]) -> D
         if fields.is_text and names and (meaning == "sequence" or any("." in name for name in names)):
             tests.append(column.isNotNull())  # else the line may be an envelope around a record
     columns += _hash_identities(fields, layout)
+    compared = (name for meaning in IDENTITY_MEANINGS for name in layout.fields.get(meaning, ()))
+    texts = (fields.columns[name].cast("string") for name in compared if name in fields.columns)
+    tests += [~F.coalesce(text.contains(JSON_OBJECT_MARK), F.lit(False)) for text in texts]  # its keys must be sorted
     is_plain = F.coalesce(reduce(and_, tests), F.lit(False)).alias("is_plain")
     return fields.frame.select(F.col(FILE).alias("file"), F.col(LINE).alias("line"), *columns, is_plain)
 

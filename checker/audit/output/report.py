@@ -87,7 +87,7 @@ AMBIGUITY_LABELS = {
 UNUSABLE_EFFECTS = {
     "time": "the event counts without",
     "destinations": "the event counts without",
-    "status": "the record counts as a success (it has a warning, or an unknown word)",
+    "status": "no attempt counts as failed (a warning, an unknown word, a contradiction, or no position)",
 }
 SPANS_CAVEAT = "work outside the spans, as in a thread pool, is not seen"
 MAX_SHOWN = 20

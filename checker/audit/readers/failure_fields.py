@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from enum import IntEnum
+from functools import lru_cache
 
 from .vocabulary import says_failure
 
@@ -86,10 +87,22 @@ def is_success_field(name: str) -> bool:
     return _split_name(name)[-1] in _SUCCESS_NAMES
 
 
+@lru_cache(4096)
+def has_outcome_name(name: str) -> bool:
+    """Return whether a field is named like `status_code`, `last_error` or a logger's text."""
+    return bool(_OUTCOME_NAME.fullmatch(_split_name(name)[-1]))
+
+
+def says_success(name: str, value: str) -> bool:
+    """Return whether a value states a success. An empty error or the level `info` only reports no failure."""
+    if is_error_field(name) or is_level_field(name) or read_outcome(name, value) != Outcome.SUCCESS:
+        return False
+    return value.lower() in SUCCESS_WORDS or bool(re.fullmatch(r"2\d\d", value)) or is_success_field(name)
+
+
 def may_report_failures(name: str, values: Iterable[str]) -> bool:
     """Return whether a field such as `status_code`, `last_error` or a logger's text seems to tell of a failure."""
-    is_named = _OUTCOME_NAME.fullmatch(_split_name(name)[-1])
-    return bool(is_named) and any(read_outcome(name, value) for value in values)
+    return has_outcome_name(name) and any(read_outcome(name, value) for value in values)
 
 
 def holds_levels(name: str, values: Iterable[str]) -> bool:
@@ -111,7 +124,7 @@ def read_outcome(name: str, value: str) -> Outcome:
     if is_error_field(name) or _split_name(name)[-1] == "lasterror":
         is_failed = not (word in _NO_ERROR or _EMPTY_OBJECT.fullmatch(word))
     else:
-        negations = ("false", "0", "no") if is_success_field(name) else ("false",)  # `status=0` is a success
+        negations = ("false", "f", "0", "no", "n") if is_success_field(name) else ("false",)  # `status=0` is a success
         is_failed = word in (*FAILURE_WORDS, *negations) or bool(re.fullmatch(r"5\d\d", word))  # as in HTTP
         if not is_failed and (
             says_failure(value) or _GIVING_UP.fullmatch(word[:200])

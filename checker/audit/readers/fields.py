@@ -35,7 +35,7 @@ from .failure_fields import (
     may_report_failures,
     read_outcome,
 )
-from .message_fields import find_message_id, sort_content
+from .message_fields import counts_rows, find_message_id, is_likely_content, is_plain_message_id, sort_content
 from .sequence_fields import (
     LEVEL_NAMES,
     UNNAMED_CONSUMER,
@@ -510,13 +510,17 @@ class _SequenceSample(_Sample):
             return
         free += self.fields.get("possible_status", [])
         content, details = sort_content(self.values, [name for name in free if name not in ids])
-        plain = [name for name in varying if name.lower() in ("id", "uuid") and rows <= self.values[name].keys()]
-        if is_offset(position):  # it names one record, so only an id that every record has can overrule it
-            content, details = plain, [name for name in [*ids, *content] if name not in plain]
+        if is_offset(position):  # it names one record; only what is likely the message's own can call that in question
+            likely = [name for name in filter(is_likely_content, details) if not self._is_row_id(name)]
+            content, details = [], [*ids, *content, *likely]
             self.fields["message"] = []
-        elif plain and self.key:  # beside the key, which names the entity, `id` names the message
-            details = []
+        else:
+            own_ids = [name for name in details if is_plain_message_id(name, self.values)]
+            content, details = [*content, *own_ids], [name for name in details if name not in own_ids]
         self.fields["content"], self.fields["details"] = content, details
+
+    def _is_row_id(self, name: str) -> bool:
+        return name.lower() == "id" and counts_rows(self.values[name])
 
     def _list_failed_rows(self) -> set[int]:
         columns = {name: self.values.get(name, {}) for name in self.fields["status"]}

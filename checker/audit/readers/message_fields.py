@@ -1,14 +1,16 @@
 """Choose the fields that tell whether two records with one position are the same message, for --sequence.
 
-A message id settles that. Without one, the *content* does: the fields that belong to the message, such as its payload.
-The consumer's own fields, such as the attempt or the time of handling, are ignored. The remaining fields are *details*,
-which may be of either sort, so the audit checks whether its answer depends on them.
+A message id settles that. Without one, the *content* does: the fields of the message's payload. The consumer's own
+fields, such as the attempt or the time of handling, are ignored. The remaining fields are *details*, which may be of
+either sort: a consumer also writes an `id`, an `action` or a `balance`. So the audit checks whether its answer depends
+on them.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping
+from itertools import pairwise
 from typing import Any
 
 from .failure_fields import is_error_field, is_level_field
@@ -17,7 +19,7 @@ IDENTITY_MEANINGS = ("message", "content", "details")
 _ID = re.compile(r"(?:x|jms|amqp|sqs|kafka)?(?:message|msg|event|ce)(?:uu)?id|iddata")
 """Matches the last one or two parts of a name. `iddata` is `_id._data`, the resume token of a change in MongoDB."""
 _PAYLOAD = re.compile(r"payload|value|body|data|content|after|before|fulldocument|updatedescription|documentkey")
-_CONTENT = re.compile(
+_LIKELY_CONTENT = re.compile(
     r"id|uuid|key|op|(?:event|message|operation)?type|event(?:name)?|operation|action|state|name|title|email"
     r"|amount|balance|price|quantity|qty|total|(?:order|account|customer|user|entity|aggregate)id"
 )
@@ -28,6 +30,8 @@ _OWN = re.compile(
     r"|deliverytag|deliveryid|receipthandle|ackid|pendingwebhooks|offset|partition|leaderepoch|broker"
     r"|host(?:name)?|pod|pid|(?:trace|span|request)id|logger(?:name)?|caller"
 )
+_EVENT_PREFIX = re.compile(r"(?:evt|event|msg|message)[-_]", re.IGNORECASE)
+_NUMBER = re.compile(r"[-+]?[0-9][0-9.,]*")
 _OWN_OBJECTS = ("source", "schema", "headers")
 """A connector or a client writes these anew when it sends a message again."""
 _LOGGER_FIELDS = ("msg", "message", "text", "event", "name", "m", "mt", "i")
@@ -48,6 +52,34 @@ def find_message_id(names: Collection[str]) -> list[str]:
     return sorted(found, key=lambda name: name.count("."))[:1]
 
 
+def is_likely_content(name: str) -> bool:
+    """Return whether a detail has a name that is usual for a part of a message."""
+    parts = _split_name(name)
+    is_named = _LIKELY_CONTENT.fullmatch(parts[0]) or _PAYLOAD.fullmatch(parts[0])
+    return len(parts) == 1 and bool(is_named)
+
+
+def is_plain_message_id(name: str, values: Mapping[str, Mapping[int, Any]]) -> bool:
+    """Return whether a field `id` is surely the producer's, and not one that the consumer gave to the row of its log.
+
+    It is in a CloudEvent, and if its values say so, as Stripe's `evt_1Qa01` does.
+    """
+    if name.lower() != "id":
+        return False
+    return "specversion" in values or all(_EVENT_PREFIX.match(str(one)) for one in values[name].values())
+
+
+def counts_rows(column: Mapping[int, Any]) -> bool:
+    """Return whether a field is a whole number that rises with every row, as the id that a database gives a row."""
+    texts = [str(value) for value in column.values()]
+    is_whole = all(re.fullmatch(r"[0-9]{1,20}", text) for text in texts)
+    return is_whole and all(int(first) < int(second) for first, second in pairwise(texts))
+
+
+def _holds_numbers(column: Mapping[int, Any]) -> bool:
+    return all(isinstance(one, int | float | str) and _NUMBER.fullmatch(str(one)) for one in column.values())
+
+
 def sort_content(values: Mapping[str, Mapping[int, Any]], unassigned: Collection[str]) -> tuple[list[str], list[str]]:
     """Return the content and the details among the `unassigned` fields, given the `values` of all fields by row.
 
@@ -65,11 +97,10 @@ def sort_content(values: Mapping[str, Mapping[int, Any]], unassigned: Collection
             continue
         is_own = bool(_OWN.fullmatch(parts[-1])) or is_error_field(name)
         if any(map(_PAYLOAD.fullmatch, parts)):
-            (details if is_own else content).append(name)
+            is_bare_number = len(parts) == 1 and _holds_numbers(values[name])  # `after` may be a running total
+            (details if is_own or is_bare_number else content).append(name)
         elif has_logger and parts[-1] in _LOGGER_FIELDS:
             continue
-        elif len(parts) == 1 and _CONTENT.fullmatch(parts[0]):
-            content.append(name)
-        elif not is_own:
+        elif is_likely_content(name) or not is_own:
             details.append(name)
     return content, details

@@ -9,6 +9,7 @@ becomes a row with the process "a", the kind SEND and the message "7". `tables` 
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress
@@ -36,7 +37,7 @@ from ..tables import (
     UNUSABLE_BITS,
 )
 from .encodings import MAX_LINE_LENGTH, TOO_LONG
-from .failure_fields import Outcome, read_outcome
+from .failure_fields import Outcome, read_outcome, says_success
 from .fields import (
     STANDARD_LAYOUT,
     FieldLayout,
@@ -54,6 +55,7 @@ BATCH_SIZE = 50_000
 MAX_DEPTH = 3
 SPACE_TRANSLATION = {0xA0: " ", 0x202F: " ", 0x200B: "", 0xFEFF: ""}
 NO_OUTCOME = -1
+JSON_OBJECT_MARK = '":'
 STRING_LIST = pa.list_(pa.string())
 
 Converter = Callable[[pa.ChunkedArray], pa.ChunkedArray]
@@ -209,10 +211,13 @@ def normalise_table(
     if time.null_count:
         unusable[_valid_mask(fields.read("time")) & ~_valid_mask(time)] |= UNUSABLE_BITS["time"]
     topic, partition = fields.read("channel"), fields.read("partition")
-    outcome = _read_outcomes(fields, is_failure)
+    outcome, key = _read_outcomes(fields, is_failure), _read_keys(fields, text, topic)
     if layout.has_sequence:
         unusable |= _mark_missing_streams(fields, kind, topic, partition)
-        unusable[(outcome == Outcome.UNCLEAR) & has_id] |= UNUSABLE_BITS["status"]
+        # A failure without a position may be that of any attempt, and a warning that of any attempt with its key.
+        is_about_message = has_id if key is None else has_id | _valid_mask(key)
+        is_unclear = ((outcome == Outcome.UNCLEAR) & is_about_message) | ((outcome == Outcome.FAILURE) & ~has_id)
+        unusable[is_unclear] |= UNUSABLE_BITS["status"]
     other_word = pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None)
     columns = {
         "execution": execution,
@@ -230,7 +235,7 @@ def normalise_table(
         "name": fields.read("name"),
         "word": pc.utf8_slice_codeunits(other_word, 0, MAX_WORD_LENGTH),
         "unusable": pa.array(unusable, pa.int8()),
-        "key": _read_keys(fields, text, topic),
+        "key": key,
         "instance": _read_instances(fields),
         "end": _read_ends(fields, time),
         "failed": pa.array(outcome == Outcome.FAILURE, mask=outcome == NO_OUTCOME),
@@ -319,14 +324,22 @@ def _read_ends(fields: _Columns, time: pa.ChunkedArray) -> pa.ChunkedArray | Non
 
 
 def _read_outcomes(fields: _Columns, is_failure_line: Any) -> Any:
-    """Return the `Outcome` of each row, by its verb and its status fields; `NO_OUTCOME` where they say nothing."""
+    """Return the `Outcome` of each row, by its verb and its status fields; `NO_OUTCOME` where they say nothing.
+
+    For --sequence, it is unclear if one field states a success and another a failure.
+    """
+    is_success = np.zeros(len(is_failure_line), bool)
     outcome = np.where(is_failure_line, np.int8(Outcome.FAILURE), np.int8(NO_OUTCOME))
     for meaning, worst in (("status", Outcome.FAILURE), ("possible_status", Outcome.UNCLEAR)):
         for name in (name for name in fields.names(meaning) if fields.table[name].null_count < len(outcome)):
             values = _to_comparable_strings(fields.table[name])
             distinct = pc.unique(values)
-            found = [min(read_outcome(name, value), worst) if value else NO_OUTCOME for value in distinct.to_pylist()]
-            outcome = np.maximum(outcome, np.array(found, np.int8)[pc.index_in(values, distinct).to_numpy()])
+            words, indices = distinct.to_pylist(), pc.index_in(values, distinct).to_numpy()
+            found = [min(read_outcome(name, word), worst) if word else NO_OUTCOME for word in words]
+            outcome = np.maximum(outcome, np.array(found, np.int8)[indices])
+            if fields.layout.has_sequence:
+                is_success |= np.array([bool(word) and says_success(name, word) for word in words])[indices]
+    outcome[is_success & (outcome == Outcome.FAILURE) & ~is_failure_line] = Outcome.UNCLEAR
     return outcome
 
 
@@ -346,9 +359,19 @@ def _join_named_values(fields: _Columns, meaning: str) -> pa.ChunkedArray | None
         values = _to_comparable_strings(fields.table[name])
         if pc.any(pc.ends_with(values, ".0")).as_py():  # a spreadsheet or a JSON library may add it
             values = pc.replace_substring_regex(values, r"\.0$", "")
+        if pc.any(pc.match_substring(values, JSON_OBJECT_MARK)).as_py():
+            values = pa.chunked_array([[text and _sort_json_keys(text) for text in values.to_pylist()]], pa.string())
         label = "" if meaning == "message" else name  # two services may have different names for the id
         parts.append(pc.fill_null(pc.binary_join_element_wise(f"\x1e{label}", values, "\x1f"), ""))
     return pc.binary_join_element_wise(*parts, "") if parts else None
+
+
+def _sort_json_keys(text: str) -> str:
+    """Return JSON in one spelling, since the keys of an object have no order. Other text stays as it is."""
+    if JSON_OBJECT_MARK in text:
+        with suppress(ValueError, RecursionError):
+            return json.dumps(json.loads(text), sort_keys=True)
+    return text
 
 
 def _to_comparable_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:

@@ -332,6 +332,14 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
     return table
 
 
+def iterate_entries(log: Log, reading: ReadOptions) -> Iterable[Entry]:
+    """Parse a JSON document, or a log with one record in each line, without converting it to a table."""
+    if log.format == JSON:
+        return json_documents.read_entries(log.path, reading.words)
+    blocks = encodings.read_blocks(log.path)
+    return log.form.read_entries((line for block in blocks for line in encodings.split_block(*block)), log.default)
+
+
 def read_all(logs: Sequence[Log], reading: ReadOptions, progress: Callable[[str], None]) -> pa.Table:
     """Read all logs, in order, into one `EVENTS` table."""
     tables = [table for log in logs for table in read_log_or_skip(log, reading, progress)]

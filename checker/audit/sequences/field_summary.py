@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ..readers.detection import SPANS, ReadOptions
-from ..readers.failure_fields import is_error_field, is_level_field
+from ..readers.failure_fields import says_success
+from ..readers.fields import to_string
 from ..readers.read_stats import ReadStats
 from ..readers.sequence_fields import find_finer_position
 
@@ -19,7 +20,7 @@ class FieldSummary(NamedTuple):
     has_outcomes: bool = True
     """Whether a failure is marked in the record of its attempt, as by a status, and not on a further line."""
     unclear_attempts: int = 0
-    """The number of records with a warning or an unknown status, unless the user has said how to read them."""
+    """The number of lines that may or may not report a failed attempt, unless the user has said how to read them."""
     identity: Sequence[str] = ()
     """The id and the content of a message."""
     details: Sequence[str] = ()
@@ -38,7 +39,8 @@ def describe_fields(all_stats: Sequence[ReadStats], reading: ReadOptions) -> Fie
         return list(dict.fromkeys(names))
 
     names_status = "status" in reading.fields
-    has_status = not all(is_error_field(name) or is_level_field(name) for name in list_fields("status"))
+    statuses = ((name, layout.examples[name]) for layout in layouts for name in layout.sampled_fields("status"))
+    has_status = any(says_success(name, to_string(example).strip()) for name, example in statuses)
     unclear = sum(stats.unusable["status"].count for stats in all_stats if "status" in stats.unusable)
     finer = (
         find_finer_position(name, layout.examples)

@@ -27,6 +27,7 @@ from ..readers.detection import (
 )
 from ..readers.encodings import Line
 from ..readers.fields import FieldLayout, unknown_field_error
+from ..readers.late_fields import LateFields
 from ..readers.read_stats import ReadStats
 from ..readers.records import build_events_table
 from ..readers.sources import Log
@@ -229,6 +230,7 @@ class _LineParser:
         self.stats = ReadStats(Log(Path(name), 0, LogFormat(NDJSON), ""))
         self.sample: list[Line] = []
         self.pending: list[Line] = []
+        self.late_fields = LateFields(reading.fields)
         self.first_layout: FieldLayout | None = None  # that of the first lines with a consumer's record
 
     def parse(self, lines: list[Line]) -> pa.Table | None:
@@ -245,7 +247,10 @@ class _LineParser:
             if len(self.sample) >= SAMPLE_LINES:
                 self.require_fields()
             return None
-        events = build_events_table(parse_lines(self.form, self.pending), self.form.layout, 0, "")
+        entries = list(parse_lines(self.form, self.pending))
+        if not self.form.parser:
+            self.form = replace(self.form, layout=self.late_fields.extend(self.form.layout, entries))
+        events = build_events_table(entries, self.form.layout, 0, "")
         self.pending, self.stats.log = [], replace(self.stats.log, form=self.form)
         self.stats.add(events)
         if self.stats.messages > self.stats.sends:
@@ -308,7 +313,8 @@ def follow_sequences(
                 records, left_out = select_records(events, rules, sorted(delivering))
                 monitor.counts.left_out.update(left_out)
                 if unfiltered or any(left_out[cause] for cause in outcome.rules.guessed_causes):
-                    unfiltered = unfiltered or monitor.fork()
+                    start = detailed if detailed and rules.without_filters().compares_details else monitor
+                    unfiltered = unfiltered or start.fork()
                     all_records, _ = select_records(events, outcome.rules.without_filters(), sorted(delivering))
                     for record in all_records.to_pylist():
                         unfiltered.observe(record)
@@ -326,6 +332,7 @@ def follow_sequences(
     outcome.by_time = monitor.check_by_time() if monitor.counts.has_contrary_times else None
     outcome.time_field = next(iter(parser.stats.log.form.layout.sampled_fields("time")), None)
     outcome.fields = describe_fields([parser.stats], reading)
+    outcome.may_miss_fields = parser.late_fields.is_full
     outcome.detailed = detailed.counts if detailed and monitor.counts.copies else None
     doubts += parser.list_late_fields(rules)
     if unfiltered:

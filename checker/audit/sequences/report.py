@@ -86,6 +86,8 @@ class SequenceOutcome:
     detailed: SequenceCounts | None = None
     """The counts if messages also differ by `fields.details`; None if that can make no difference."""
     fields: FieldSummary = field(default_factory=FieldSummary)
+    may_miss_fields: bool = False
+    """Whether a field that first appears after the sampled lines may have gone unnoticed."""
 
     @property
     def _gaps_rest_on_guess(self) -> bool:
@@ -118,6 +120,10 @@ class SequenceOutcome:
         if not counts.left_out["failed"] or self.fields.has_outcomes:
             return False
         if other is None or other.ties != counts.ties or other.findings[REPEAT] > MAX_EXAMPLES:
+            return True
+        # Each failure must be of a position of its own, or of a message of the same ordering group and replica.
+        # Else its line lacks a field, such as the key or the pod, and may be about any attempt.
+        if other.pairs - counts.pairs + other.findings[REPEAT] - counts.findings[REPEAT] < counts.left_out["failed"]:
             return True
         repeats = {one for one in counts.examples if one.kind == REPEAT}
         repeated = {(one.other_file, one.other_line) for one in repeats}
@@ -152,9 +158,8 @@ class SequenceOutcome:
         remedy = "log the outcome in the record of each attempt, and give --field status=NAME"
         if fields.unclear_attempts:
             yield (
-                f"{counted(fields.unclear_attempts, 'record')} may report a failure, by a warning or an unknown status "
-                f"({_list_fields(fields.failure)}), so a repeat may be a retry; {remedy}, or --field status= if none "
-                "failed"
+                f"{counted(fields.unclear_attempts, 'record')} may report a failure ({_list_fields(fields.failure)}), "
+                f"so a repeat may be a retry; {remedy}, or --field status= if none failed"
             )
         elif counts.left_out["failure_lines"] or self._may_have_failed_afterwards:
             yield f"some lines report a failure, so a repeat may be a retry that came too late; {remedy}"
@@ -185,7 +190,8 @@ class SequenceOutcome:
     def _list_filter_doubts(self) -> list[str]:
         """Return a doubt if the records that a guess left out change the answer.
 
-        Real sends, receipts and failed attempts have positions that other records have too. Data has its own.
+        Real sends, receipts and failed attempts have positions that other records have too. Data has its own, or is
+        another message that comes late.
         """
         counts, other, allow_repeats = self.counts, self.unfiltered, self.rules.allow_repeats
         if other is None:
@@ -193,7 +199,9 @@ class SequenceOutcome:
         has_own_positions = other.lanes + other.pairs > counts.lanes + counts.pairs
         is_worse = other.count_disorder(allow_repeats) > counts.count_disorder(allow_repeats)
         is_worse |= other.has_contrary_times and not counts.has_contrary_times
-        if not (self._gaps_rest_on_guess or (has_own_positions and is_worse)):
+        has_late_message = other.ties > counts.ties and other.count_disorder(True) > counts.count_disorder(True)
+        has_late_message &= bool(counts.left_out["failed"])
+        if not (self._gaps_rest_on_guess or has_late_message or (has_own_positions and is_worse)):
             return []
         causes = [cause for cause in self.rules.guessed_causes if counts.left_out[cause]]
         return list(dict.fromkeys(FILTER_HINTS["status" if cause == "failed" else "kind"] for cause in causes))
@@ -298,6 +306,8 @@ class SequenceOutcome:
         ]
         if counts.ties:
             omitted.append(f"the order of different messages with one position ({counted(counts.ties, 'tie')})")
+        if self.may_miss_fields and counts.copies:
+            omitted.append("fields that the first records lack")
         if self.shared_positions:
             omitted.append(f"repeats between replicas or files ({self.shared_positions:,})")
         if self.time_field and not (self.rules.order or self.rules.watches_times):

@@ -101,8 +101,11 @@ class SequenceRules(NamedTuple):
         return comparisons
 
     def without_filters(self) -> SequenceRules:
-        """Return the rules under which the fields behind `guessed_causes` are part of the data."""
-        return self._replace(ignored_causes=self.guessed_causes)
+        """Return the rules under which the fields behind `guessed_causes` are part of the data.
+
+        Unless repeats are allowed, details count too, so that a late record that was left out shows as a regression.
+        """
+        return self._replace(ignored_causes=self.guessed_causes, compares_details=not self.allow_repeats)
 
     def with_details(self) -> SequenceRules:
         """Return the rules under which all fields that may belong to a message do."""

@@ -7,15 +7,19 @@ from dataclasses import replace
 
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from ..on_spark.cluster import Cluster
-from ..readers.detection import SPANS
+from ..readers.detection import PARQUET, SAMPLE_LINES, SHIVIZ, SPANS, TRACE
+from ..readers.late_fields import LateFields
 from ..readers.read_stats import STATS_COLUMNS, LogSurvey
-from ..readers.sources import ReadOptions, detect_logs, read_all, read_spans
+from ..readers.sources import Log, ReadOptions, detect_logs, iterate_entries, read_all, read_spans, skip_if_unreadable
 from .check import check_records
 from .field_summary import describe_fields
 from .mixed_logs import list_field_doubts, share_stream_fields
 from .records import list_delivering_processes, note_guesses, select_records
 from .report import SequenceOutcome
-from .rules import GAP, SequenceCounts, SequenceRules
+from .rules import GAP, REGRESSION, SequenceCounts, SequenceRules
+
+MAX_SEARCHED_BYTES = 2**28
+"""The greatest total size of logs that are searched for late fields. That is done line by line, in one process."""
 
 
 def audit_sequences(
@@ -28,6 +32,43 @@ def audit_sequences(
     """Audit the logs, in this process or on Spark. Raises EnvironmentProblem if a file is unreadable, or UsageError."""
     # A consumer's log may go on in another file, so files are not executions of their own here.
     logs = [replace(log, default="") for log in detect_logs(paths, reading)]
+    outcome = _audit_logs(logs, reading, rules, progress, cluster)
+    # A field that the sampled lines lack could show that a repeat is a retry, or another message.
+    if not outcome.counts.copies or REGRESSION in outcome.violating_kinds:
+        return outcome
+    progress("searching for fields that the first records lack")
+    long_logs = {log.number for log, read in zip(logs, outcome.logs, strict=True) if read["events"] > SAMPLE_LINES}
+    extended, unsearched = _add_late_fields(logs, reading)
+    if any(new.form.layout.fields != old.form.layout.fields for new, old in zip(extended, logs, strict=True)):
+        outcome = _audit_logs(extended, reading, rules, progress, cluster)
+    return replace(outcome, may_miss_fields=bool(long_logs & unsearched))
+
+
+def _add_late_fields(logs: Sequence[Log], reading: ReadOptions) -> tuple[list[Log], set[int]]:
+    """Return the logs with the fields of all their records, and the numbers of those not searched to the end."""
+    extended, unsearched, size = list(logs), set(), 0
+    for log in logs:
+        if log.format in (SPANS, SHIVIZ, TRACE) or log.path in reading.left_out:  # the first three name their fields
+            continue
+        late = LateFields(reading.fields)
+        with skip_if_unreadable(log.path, log.inside, reading):
+            size += log.path.stat().st_size
+            is_searched = log.format != PARQUET and size <= MAX_SEARCHED_BYTES
+            if is_searched:
+                layout = late.extend(log.form.layout, iterate_entries(log, reading))
+                extended[log.number] = replace(log, form=replace(log.form, layout=layout))
+            if late.is_full or not is_searched:
+                unsearched.add(log.number)
+    return extended, unsearched
+
+
+def _audit_logs(
+    logs: Sequence[Log],
+    reading: ReadOptions,
+    rules: SequenceRules,
+    progress: Callable[[str], None],
+    cluster: Cluster | None,
+) -> SequenceOutcome:
     if cluster:
         cluster.require_order(logs, rules.order)
         rules = rules._replace(has_row_order=cluster.has_row_order(logs, rules.order))

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 FILES = (
     "test_api_spark.py",
     "test_audit_distributed.py",
+    "test_audit_not_compared.py",
     "test_audit_sequence_windows.py",
     "test_audit_splits.py",
     "test_explore.py",

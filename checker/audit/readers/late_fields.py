@@ -1,0 +1,71 @@
+"""Add to the layout of a log for --sequence the fields that tell of failures or of content, but first appear late."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from .failure_fields import has_outcome_name, read_outcome
+from .fields import MAX_FIELDS, FieldLayout, Record, infer_layout, to_string
+from .records import Entry
+
+CONTEXT_RECORDS = 200
+"""How many ordinary records are kept, since the meaning of a field depends on the others."""
+_FAILURE_MEANINGS = ("status", "possible_status")
+_LATE_MEANINGS = {name: name for name in (*_FAILURE_MEANINGS, "content", "details")} | {"message": "details"}
+"""The meaning that a late field gets for each inferred one. An id that earlier records lack settles nothing."""
+
+
+class LateFields:
+    """Watches the records of one log for new fields, and for the first failure in a field such as `msg`."""
+
+    def __init__(self, overrides: Mapping[str, str]) -> None:
+        self.overrides = overrides
+        self.context: list[Record] = []
+        self.noticed: set[str] = set()
+
+    @property
+    def is_full(self) -> bool:
+        """Whether there were so many new fields that further ones are ignored."""
+        return len(self.noticed) >= MAX_FIELDS
+
+    def extend(self, layout: FieldLayout, entries: Iterable[Entry]) -> FieldLayout:
+        """Return the layout with the late fields of these entries. No field loses its meaning."""
+        read = {name for meaning in _FAILURE_MEANINGS for name in layout.fields.get(meaning, ())}
+        watched = [name for name in layout.examples if name not in read and has_outcome_name(name)]
+        unusual: list[Record] = []
+        for _, record in entries:
+            if not isinstance(record, dict) or self.is_full:
+                continue
+            names = {name for name in record.keys() - layout.examples.keys() if record[name] not in (None, "")}
+            names -= self.noticed
+            failing = {name for name in (*watched, *filter(has_outcome_name, names)) if _fails(record, name)}
+            watched += [name for name in names if has_outcome_name(name)]
+            # A field may be noticed twice: when it appears, and at its first failure.
+            if news := names | ({f"{name}\0failure" for name in failing} - self.noticed):
+                self.noticed |= news
+                unusual.append(record)
+            elif len(self.context) < CONTEXT_RECORDS:
+                self.context.append(record)
+        if not unusual:
+            return layout
+        return _merge_layouts(layout, infer_layout([*self.context, *unusual], self.overrides, layout.words))
+
+
+def _fails(record: Record, name: str) -> bool:
+    return record.get(name) is not None and bool(read_outcome(name, to_string(record[name]).strip()))
+
+
+def _merge_layouts(layout: FieldLayout, inferred: FieldLayout) -> FieldLayout:
+    fields = {meaning: list(names) for meaning, names in layout.fields.items()}
+    failure_fields = {name for meaning in _FAILURE_MEANINGS for name in layout.fields.get(meaning, ())}
+    for meaning, target in _LATE_MEANINGS.items():
+        settled = failure_fields if meaning in _FAILURE_MEANINGS else layout.examples
+        for name in inferred.sampled_fields(meaning):
+            if name not in settled:
+                # A known field whose first values showed no outcome is not certain to hold one.
+                is_uncertain = meaning == "status" and name in layout.examples
+                fields.setdefault("possible_status" if is_uncertain else target, []).append(name)
+    used = {name for names in fields.values() for name in names}
+    ignored = [name for name in layout.ignored if name not in used]
+    return replace(layout, fields=fields, examples={**inferred.examples, **layout.examples}, ignored=ignored)
