@@ -77,6 +77,24 @@ Stored == x' = <<Maps({1})>> /\ x[1] # Maps({2})
 Second(s) == SubSeq(s, 2, 2)[1]
 Edited == x = Second([[i \in 1..2 |-> 0] EXCEPT ![2] = 1])
 EditedVariable == h = Second([x EXCEPT ![2] = 1])
+Table[t \in {1, 2}] == [x -> {t}]
+Defined == Table[1] # Table[2]
+Joined == (1 :> Maps({1}))[1] # Head(<<Maps({2})>>)
+Domains == DOMAIN [f \in Maps({1}) |-> 0] # DOMAIN [f \in Maps({2}) |-> 0]
+United == UNION {{Maps({1})}} \ {Maps({2})} = {}
+Deep == <<<<<<<<<<Maps({1})>>>>>>>>>>[1][1][1][1][1] # Maps({2})
+Put(v, e) == v' = e
+Assigned == Put(x, Maps({1})) /\ x' # Maps({2})
+Queues == x \in [Nodes -> Seq([Nodes -> [Nodes -> Nat]])] /\ Head(x[a])[a] = Head(x[b])[a] /\ Len(x[a]) = Len(x[b])
+Zeros[i \in 1..2] == 0
+EditedDefinition == x = Second([Zeros EXCEPT ![2] = 1])
+EditedField == x = Second([s |-> [[i \in 1..2 |-> 0] EXCEPT ![2] = 1]].s)
+Tested == h' = h + 1 /\ IF h' = 4 THEN x' = 1 ELSE UNCHANGED x
+Twice == h' = h + 1 /\ (x' = 0 \/ (h' = 4 /\ x' = 1))
+Negated == h' = h + 1 /\ x' = 1 /\ ~UNCHANGED h
+Halved == x' = 1 /\ h' = 1 /\ UNCHANGED (h % 2)
+Log(e) == h' = h + e
+Branching == \E i \in 1..2 : CASE x = 0 -> x' = i /\ Log(i) [] OTHER -> IF x = 1 THEN Next ELSE UNCHANGED <<x, h>>
 """
 
 
@@ -131,6 +149,8 @@ SYMMETRIC = "SPECIFICATION Spec SYMMETRY Perms CONSTANTS a = n1 b = n2 Nodes = {
     "SPECIFICATION Spec VIEW OnlyX": [],
     "SPECIFICATION Spec VIEW Whole INVARIANT Few": [],
     "SPECIFICATION Spec VIEW Parity": [""],
+    "INIT Init NEXT Branching VIEW OnlyX": [],
+    **{f"INIT Init NEXT {action} VIEW OnlyX": [""] for action in ("Tested", "Twice", "Negated", "Halved")},
     "SPECIFICATION Spec VIEW OnlyX INVARIANT Few": ["omits h, which a checked formula reads at Main:31"],
     "SPECIFICATION Spec VIEW OnlyX CONSTRAINT Few": ["omits h, which a constraint reads at Main:31"],
     "INIT Init NEXT Guarded VIEW OnlyX": ["omits h, which the next-state action reads at Main:32"],
@@ -145,6 +165,8 @@ def test_a_reduction_is_doubted_if_the_formulas_tell_merged_states_apart(configu
 
 @pytest.mark.parametrize(("name", "issues"), {
     "Typed": [], "Compared": ["1407"], "Member": ["1407"], "Stored": ["1407"], "Edited": ["1145"], "EditedVariable": [],
+    **{name: ["1407"] for name in ("Defined", "Joined", "Domains", "United", "Deep", "Assigned")},
+    "Queues": [], "EditedDefinition": ["1145"], "EditedField": ["1145"],
 }.items())  # fmt: skip
 def test_a_defect_is_met_only_by_values_that_reach_it(configure, name, issues, monkeypatch):
     monkeypatch.setattr(known_defects, "_has_defect", lambda *_: True)

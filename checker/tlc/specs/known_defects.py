@@ -14,7 +14,17 @@ from typing import NamedTuple
 from ..common.config_file import ConfigFile
 from .checked_formulas import CheckedFormulas
 from .spec_tools import Search, Tools
-from .syntax_tree import DEFINITION, Node, body_of, is_variable, operands_of, rewrite_nodes, span_of
+from .syntax_tree import (
+    CONJUNCTIONS,
+    DEFINITION,
+    DISJUNCTIONS,
+    Node,
+    body_of,
+    is_variable,
+    operands_of,
+    rewrite_nodes,
+    span_of,
+)
 from .workspace import Module, Workspace
 
 
@@ -42,11 +52,21 @@ IGNORED_EXCEPT = Defect(
 
 CHOICES = ("$IfThenElse", "$Case", "$Pair", "$Except", "$Nop", "'")
 """The operators whose value is one of their operands, or has its parts."""
-CONSTRUCTORS = ("$Tuple", "$RcdConstructor", "$SetEnumerate", "$SetOfAll", "$FcnConstructor")
+FUNCTIONS = ("$FcnConstructor", "$NonRecursiveFcnSpec", "$RecursiveFcnSpec")
+"""`[x \\in S |-> e]`, and the two kinds of `f[x \\in S] == e`."""
+CONSTRUCTORS = ("$Tuple", "$RcdConstructor", "$SetEnumerate", "$SetOfAll", *FUNCTIONS)
 SELECTORS = ("$FcnApply", "$RcdSelect")
 SET_OPERATORS = ("\\union", "\\intersect", "\\")
-LAZY_SETS = ("SUBSET", "$SetOfRcds", "$CartesianProd")
+LAZY_SETS = ("SUBSET", "$SetOfRcds", "$CartesianProd", "$SetOfFcns")
 """The sets that TLC compares by comparing their operands."""
+COMPARISONS = {"=": (0, 0), "/=": (0, 0), "\\in": (0, 1), "\\notin": (0, 1), "$FcnApply": (0, 0)}
+COMPARISONS |= dict.fromkeys(("\\subseteq", *SET_OPERATORS), (1, 1))
+"""The operators that compare values, and for each operand whether it is compared itself (0) or its members are (1)."""
+PREDICATES = (
+    *CONJUNCTIONS, *DISJUNCTIONS, "\\lnot", "=>", "\\equiv", "=", "/=", "\\in", "\\notin", "\\subseteq",
+    "$BoundedExists", "$BoundedForall", "ENABLED", "UNCHANGED",
+)  # fmt: skip
+NUMERIC_MODULES = ("Naturals", "Integers", "Reals", "FiniteSets")
 MAX_SELECTIONS = 4
 TEST_MODULE = "PrecedeDefect"
 
@@ -95,7 +115,11 @@ def _has_defect(tools: Tools, workspace: Workspace, defect: Defect) -> bool:
 
 
 class _ValueFlow:
-    """Traces values back to where they are built. It merges all calls of an operator, and so may find too much."""
+    """Traces values back to where they are built.
+
+    It may find too much: it merges all calls of an operator, and takes a construct that it does not know to hand on
+    any of its parts.
+    """
 
     def __init__(self, formulas: CheckedFormulas) -> None:
         self.formulas, self.tree = formulas, formulas.tree
@@ -105,6 +129,8 @@ class _ValueFlow:
         passed = [symbol for node in self.nodes if node.tag == "OpArgNode" for symbol in self._list_called(node)]
         for node in self.nodes:
             self._record_inputs(node, passed)
+        for node in self.nodes:
+            self._record_assignment(node)
 
     def _list_called(self, node: Node) -> list[Node]:
         symbol = self.formulas.symbol_of(node)
@@ -120,21 +146,40 @@ class _ValueFlow:
         for bound in node.iterfind("boundSymbols/bound"):
             for parameter in tree.follow_all(bound, "FormalParamNodeRef"):
                 self.inputs[parameter].append((bound[-1], 1))
-        if builtin in ("=", "\\in"):
-            left = operands_of(operands[0])[0] if tree.builtin_of(operands[0]) == "'" else operands[0]
-            if (symbol := self.formulas.symbol_of(self.formulas.unfold(left))) is not None and is_variable(symbol):
-                self.inputs[symbol].append((operands[1], int(builtin == "\\in")))
+
+    def _record_assignment(self, node: Node) -> None:
+        """The left side may be a parameter, or the variable of an instance, that stands for the variable."""
+
+        def expand(part: Node) -> list[Node]:
+            symbol = self.formulas.symbol_of(part)
+            if builtin := self.tree.builtin_of(part):
+                return operands_of(part) if builtin == "'" else []
+            inputs = [] if symbol is None or is_variable(symbol) else self.inputs.get(symbol, [])
+            meanings = [] if symbol is None else self.formulas.meanings(symbol)
+            return [*part.findall("body/*"), *meanings, *(source for source, more in inputs if not more)]
+
+        if (builtin := self.tree.builtin_of(node)) in ("=", "\\in", "\\subseteq"):
+            left, right = operands_of(node)
+            for part in () if self._is_scalar(left) else self.formulas.walk([left], expand):
+                if (symbol := self.formulas.symbol_of(part)) is not None and is_variable(symbol):
+                    self.inputs[symbol].append((right, int(builtin != "=")))
+
+    def _is_scalar(self, node: Node) -> bool:
+        """Return whether a node is known to give a truth value, a number or a range of numbers."""
+        origin = self.formulas.origin(node)
+        return (
+            self.tree.builtin_of(node) in PREDICATES or origin[0] in NUMERIC_MODULES or origin == ("Sequences", "Len")
+        )
 
     def iter_compared_sets(self) -> Iterator[tuple[Node, set[Node]]]:
         """Yield each comparison that may have a set `[S -> T]` on both sides, with those sets."""
         if not any(self.tree.builtin_of(node) == "$SetOfFcns" for node in self.nodes):
             return
         for node in self.nodes:
-            builtin = self.tree.builtin_of(node)
-            if builtin in ("=", "/=", "\\in", "\\notin", "\\subseteq"):
+            if selections := COMPARISONS.get(self.tree.builtin_of(node)):
                 left, right = operands_of(node)
-                first = self._find_function_sets(left, int(builtin == "\\subseteq"))
-                if first and (second := self._find_function_sets(right, int(builtin not in ("=", "/=")))):
+                first = self._find_function_sets(left, selections[0])
+                if first and (second := self._find_function_sets(right, selections[1])):
                     yield node, first | second
 
     def _find_function_sets(self, start: Node, selections: int) -> set[Node]:
@@ -142,27 +187,35 @@ class _ValueFlow:
         found, seen, pending = set(), set(), [(start, selections)]
         while pending:
             node, count = entry = pending.pop()
-            if entry in seen or count > MAX_SELECTIONS:
+            if entry in seen:
                 continue
             seen.add(entry)
             if self.tree.builtin_of(node) == "$SetOfFcns" and not count:
                 found.add(node)
-            pending += self._list_sources(node, count)
+            # Fewer selections can only find more, since a whole value contains its parts.
+            pending += self._list_sources(node, min(count, MAX_SELECTIONS))
         return found
 
     def _list_sources(self, node: Node, count: int) -> list[tuple[Node, int]]:
         builtin, operands = self.tree.builtin_of(node), operands_of(node)
-        if builtin in CHOICES or (builtin in LAZY_SETS and not count):
+        domains = [bound[-1] for bound in node.iterfind("boundSymbols/bound")]
+        if self._is_scalar(node):
+            return []
+        if builtin in CHOICES:
             return [(operand, count) for operand in operands]
+        if builtin in LAZY_SETS or self.formulas.origin(node) == ("Sequences", "Seq"):
+            return [(operand, max(count - 1, 1) if count else 0) for operand in operands]
         if builtin in CONSTRUCTORS:
-            return [(operand, max(count - 1, 0)) for operand in operands]
+            parts = [*operands, *(domains if builtin in FUNCTIONS and not count else ())]
+            return [(part, max(count - 1, 0)) for part in parts]
         if builtin in SELECTORS:
             return [(operands[0], count + 1)]
         if builtin in SET_OPERATORS:
             return [(operand, max(count, 1)) for operand in operands]
         if builtin in ("$BoundedChoose", "$SubsetOf"):
-            domain = node.findall("boundSymbols/bound/*")[-1]
-            return [(domain, count + 1 if builtin == "$BoundedChoose" else max(count, 1))]
+            return [(domains[-1], count + 1 if builtin == "$BoundedChoose" else max(count, 1))]
+        if builtin or self.formulas.origin(node)[0] in ("Sequences", "Bags", "TLC"):  # TLC ignores their definitions
+            return [(part, 0) for part in (*operands, *domains)]
         if (symbol := self.formulas.symbol_of(node)) is None:
             return [(body, count) for body in node.findall("body/*")]
         sources = [(meaning, 0) for meaning in self.formulas.meanings(symbol)] + self.inputs.get(symbol, [])
@@ -186,7 +239,7 @@ class _ValueFlow:
         def expand(node: Node) -> list[Node]:
             return operands_of(node)[:1] if self.tree.builtin_of(node) == "$Except" else self._list_unevaluated(node)
 
-        return any(self.tree.builtin_of(node) == "$FcnConstructor" for node in self.formulas.walk([edit], expand))
+        return any(self.tree.builtin_of(node) in FUNCTIONS for node in self.formulas.walk([edit], expand))
 
     def _list_unevaluated(self, node: Node) -> list[Node]:
         """Return the expressions whose value a node hands on as it is. TLC evaluates that of a variable in full."""
@@ -194,7 +247,10 @@ class _ValueFlow:
         if symbol is None:
             return [body_of(node)] if node.find("body") is not None else []
         if builtin:
-            return operands_of(node) if builtin in ("$IfThenElse", "$Case", "$Pair") else []
-        if is_variable(symbol) or self.formulas.origin(node)[0] in ("Sequences", "TLC"):
+            return [] if builtin in PREDICATES else self.formulas.expand(node)
+        origin = self.formulas.origin(node)
+        if is_variable(symbol) or self._is_scalar(node) or origin == ("TLC", "TLCEval"):
             return []
-        return [*self.formulas.meanings(symbol), *(source for source, more in self.inputs.get(symbol, []) if not more)]
+        if origin[0] in ("Sequences", "TLC"):
+            return operands_of(node)
+        return [*self.formulas.meanings(symbol), *(source for source, _ in self.inputs.get(symbol, []))]

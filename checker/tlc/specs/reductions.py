@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ..common.values import TlaParseError, Value, format_value, parse_value
 from .checked_formulas import BEHAVIOUR, CONSTRAINTS, PROPERTIES, CheckedFormulas
-from .syntax_tree import Node, is_variable, name_of, operands_of
+from .syntax_tree import CONJUNCTIONS, DISJUNCTIONS, Node, is_variable, name_of, operands_of
 
 SMALL_SEARCH = 10_000
 """Up to this many states, a search without SYMMETRY is cheap. It finds what no sign shows, such as a biased CHOOSE."""
@@ -63,16 +63,74 @@ def _examine_view(formulas: CheckedFormulas) -> Doubt | None:
         for node in nodes:
             if (symbol := formulas.symbol_of(node)) is not None and symbol in omitted:
                 return Doubt("VIEW", f"omits {name_of(symbol)}, which {reader} reads at {formulas.locate(node)}")
+    if omitted and not _UpdateAnalysis(formulas, omitted).has_only_updates([*actions, *formulas.roots("NEXT")]):
+        return Doubt("VIEW")
     # Under fairness, even a step that changes only a history variable counts.
     return Doubt("VIEW") if inexact - omitted or (omitted and formulas.config.names("PROPERTY")) else None
+
+
+class _UpdateAnalysis:
+    """Tells the updates of `variables` from tests that look the same.
+
+    `h' = e` and `UNCHANGED h` give h its value only as a conjunct of the action, and only the first time. In
+    `IF h' = 4`, or after another update, they read it. Any construct that is not known here counts as reading.
+    """
+
+    def __init__(self, formulas: CheckedFormulas, variables: set[Node]) -> None:
+        self.formulas, self.variables = formulas, variables
+        self.tests: list[Node] = []
+        """The expressions that decide which steps are possible."""
+        self.is_repeated = False
+        self._updates: dict[Node, set[Node] | None] = {}
+
+    def has_only_updates(self, actions: list[Node]) -> bool:
+        """Return whether the actions mention the variables only in updates, at most one for each in a step."""
+        for action in actions:
+            self._find_updates(action)
+        symbols = (self.formulas.symbol_of(node) for node in self.formulas.walk(self.tests))
+        return not self.is_repeated and self.variables.isdisjoint(symbols)
+
+    def _find_updates(self, action: Node) -> set[Node]:
+        """Return the variables that an action may update."""
+        if action not in self._updates:
+            self._updates[action] = None
+            self._updates[action] = self._examine(action)
+        if (updates := self._updates[action]) is None:  # a recursive operator
+            self.tests.append(action)
+        return updates or set()
+
+    def _examine(self, action: Node) -> set[Node]:
+        formulas, builtin, operands = self.formulas, self.formulas.tree.builtin_of(action), operands_of(action)
+        if builtin == "=" and (variable := _find_primed_variable(formulas, operands[0])) in self.variables:
+            return {variable} if variable is not None else set()
+        if builtin == "UNCHANGED":
+            parts = _list_components(formulas, operands)
+            self.tests += [part for part in parts if operands_of(part) and not _is_container(formulas, part)]
+            return self.variables & {formulas.symbol_of(part) for part in parts}
+        if builtin in (*CONJUNCTIONS, *DISJUNCTIONS, "$Case", "$BoundedExists"):
+            branches = operands
+        elif builtin in ("$IfThenElse", "$Pair"):
+            branches = operands[1:]
+        else:
+            branches = [] if builtin else [part for part in formulas.expand(action) if part not in operands]
+        self.tests += [part for part in formulas.expand(action) if part not in branches]
+        if formulas.symbol_of(action) in self.variables:
+            self.tests.append(action)
+        updates = [self._find_updates(branch) for branch in branches]
+        updated = set[Node]().union(*updates)
+        self.is_repeated |= builtin in CONJUNCTIONS and sum(map(len, updates)) > len(updated)
+        return updated
+
+
+def _is_container(formulas: CheckedFormulas, node: Node) -> bool:
+    return formulas.tree.builtin_of(node) in ("$Tuple", "$RcdConstructor", "$Pair")
 
 
 def _list_components(formulas: CheckedFormulas, view: list[Node]) -> list[Node]:
     """Return the expressions that a view contains whole, as parts of tuples and records."""
 
     def expand(node: Node) -> list[Node]:
-        is_container = formulas.tree.builtin_of(node) in ("$Tuple", "$RcdConstructor", "$Pair")
-        return operands_of(node) if is_container else [formulas.unfold(node)]
+        return operands_of(node) if _is_container(formulas, node) else [formulas.unfold(node)]
 
     return list(formulas.walk(view, expand))
 
