@@ -1,21 +1,38 @@
-"""Reads a model's bytecode to tell whether the model uses one of its attributes itself.
+"""Reads a model's bytecode and source to tell whether the model uses one of its attributes itself.
 
 That distinguishes a helper from a hook of the same name, and from a misspelt attribute of the interface.
 """
 
 from __future__ import annotations
 
+import ast
 import dis
 import inspect
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
+from enum import IntEnum
 from itertools import pairwise
 from pathlib import Path
-from types import CodeType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 GENERATED_METHODS = ("__eq__", "__hash__", "__repr__")
 """A dataclass reads all its fields in these, whether or not the model needs them."""
+REFLECTION = frozenset({
+    "getattr", "getattr_static", "__getattribute__", "__dict__", "vars", "dir", "getmembers", "attrgetter",
+    "methodcaller", "locals", "eval", "exec",
+})  # fmt: skip
+"""The names with which code can read an attribute that it does not spell out."""
+PLAIN_DECORATORS = ("property", "cached_property", "staticmethod", "classmethod", "cache", "lru_cache", "override")
+"""Any other decorator may register its method, to be called without its name."""
+
+
+class Use(IntEnum):
+    """How sure it is that a user's code reads an attribute."""
+
+    NONE = 0
+    POSSIBLE = 1
+    EVIDENT = 2
 
 
 def nested_code(code: CodeType) -> Iterator[CodeType]:
@@ -54,17 +71,14 @@ def is_built_in_class(cls: type) -> bool:
     return cls.__module__.startswith("precede.models.")
 
 
-def uses_attribute(cls: type, name: str, others: Iterable[Any] = ()) -> bool:
-    """Return whether the rest of a model may use its attribute `name`: directly, from a table, or by `getattr`.
-
-    `others` are further functions and classes that may be given the model.
-    """
+def uses_attribute(cls: type, name: str) -> bool:
+    """Return whether the rest of a model may use its attribute `name`: directly, from a table, or by `getattr`."""
     own = inspect.getattr_static(cls, name, None)
     method = getattr(cls, name) if inspect.isroutine(own) else None
     members = [member for base in cls.__mro__ for key, member in vars(base).items() if key != name]
     if method is not None and any(part is method for member in members for part in _flatten(member)):
         return True
-    codes = [code for code in reachable_code([*members, *others], method) if code.co_name not in GENERATED_METHODS]
+    codes = [code for code in reachable_code(members, method) if code.co_name not in GENERATED_METHODS]
     constants = [*members, *(code.co_consts for code in codes)]
     is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
     if is_spelled and any("getattr" in code.co_names for code in codes):
@@ -72,27 +86,60 @@ def uses_attribute(cls: type, name: str, others: Iterable[Any] = ()) -> bool:
     return any(name in code.co_names and _may_load_from_model(cls, code, name) for code in codes)
 
 
-def is_used_by_user_code(cls: type, name: str) -> bool:
-    """Like `uses_attribute`, but also count the rest of the model's files, such as properties, and their imports."""
-    homes = [sys.modules.get(base.__module__) for base in cls.__mro__[:-1] if not is_built_in_class(base)]
-    namespaces = [vars(home) for home in homes if home is not None]
-    namespaces += [vars(module) for namespace in namespaces for module in _list_modules_beside(namespace)]
-    others = [value for namespace in namespaces for value in namespace.values() if _is_user_code(value)]
-    return uses_attribute(cls, name, others)
+def find_use(cls: type, name: str) -> Use:
+    """Return whether the user's files, and those that they import, read the attribute `name` of a model.
+
+    The answer is NONE only if the name occurs nowhere but in definitions, and nothing reads attributes by reflection.
+    """
+    if uses_attribute(cls, name):
+        return Use.EVIDENT
+    owners = {"self", "cls", "model", *(base.__name__ for base in cls.__mro__)}
+    uses = []
+    for module in _list_user_modules(cls):
+        try:
+            tree = ast.parse(Path(vars(module)["__file__"]).read_bytes())
+        except (KeyError, TypeError, OSError, SyntaxError, ValueError):  # no source, as in a notebook
+            uses.append(Use.POSSIBLE)
+        else:
+            uses += [_classify_use(node, name, owners) for node in ast.walk(tree)]
+    return max(uses, default=Use.POSSIBLE)
 
 
-def _list_modules_beside(namespace: Mapping[str, Any]) -> list[ModuleType]:
-    """Return the modules that a module imports from its own folder."""
-    folder = Path(namespace.get("__file__") or "in-the-current-folder").resolve().parent
-    modules = [value for value in namespace.values() if isinstance(value, ModuleType)]
-    return [module for module in modules if Path(vars(module).get("__file__") or "/").resolve().parent == folder]
+def _classify_use(node: ast.AST, name: str, owners: set[str]) -> Use:
+    """`owners` are the names that commonly stand for the model."""
+    match node:
+        case ast.Attribute(ast.Name(owner), word, ast.Load()) if word == name and owner in owners:
+            return Use.EVIDENT
+        case ast.Attribute(attr=word, ctx=ast.Load()) | ast.Name(word, ast.Load()) | ast.alias(word):
+            is_possible = word == name or word in REFLECTION
+        case ast.Constant(str(text)):
+            is_possible = text == name or f".{name}" in text  # as in "{0.name}".format(model)
+        case ast.MatchClass():
+            is_possible = name in node.kwd_attrs
+        case ast.FunctionDef() if node.name == name:
+            decorators = (ast.unparse(each).partition("(")[0].rpartition(".")[2] for each in node.decorator_list)
+            is_possible = any(decorator not in PLAIN_DECORATORS for decorator in decorators)
+        case _:
+            is_possible = False
+    return Use.POSSIBLE if is_possible else Use.NONE
 
 
-def _is_user_code(value: Any) -> bool:
-    if not isinstance(value, type) and not inspect.isfunction(value):
-        return False
-    package = str(value.__module__).partition(".")[0]
-    return package != "precede" and package not in sys.stdlib_module_names
+def _list_user_modules(cls: type) -> list[ModuleType]:
+    """Return the modules of a model's classes, and all that these import except for installed packages."""
+    homes = (sys.modules.get(base.__module__) for base in cls.__mro__ if not _is_library(base.__module__))
+    modules = list(dict.fromkeys(filter(None, homes)))
+    for module in modules:  # the list grows
+        for value in list(vars(module).values()):
+            home = sys.modules.get(value.__module__) if isinstance(value, type | FunctionType) else value
+            if isinstance(home, ModuleType) and home not in modules and not _is_library(home.__name__):
+                folders = Path(vars(home).get("__file__") or "").parts
+                modules += [] if {"site-packages", "dist-packages"} & set(folders) else [home]
+    return modules
+
+
+def _is_library(module: str) -> bool:
+    package = module.partition(".")[0]
+    return package == "precede" or package in sys.stdlib_module_names
 
 
 def _flatten(value: Any, levels: int = 3) -> Iterator[Any]:

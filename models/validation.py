@@ -6,14 +6,19 @@ checker and the runtime both ask `find_mistake` when they load a model.
 
 from __future__ import annotations
 
+import ast
 import inspect
 import re
+import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from dataclasses import Field, fields
+from contextlib import suppress
+from dataclasses import MISSING, Field, fields
 from difflib import get_close_matches
+from functools import cached_property
+from itertools import chain
 from typing import Any
 
-from .attribute_uses import is_built_in_class, is_used_by_user_code
+from .attribute_uses import Use, find_use, is_built_in_class
 from .interface import Model
 
 CHOICES = {
@@ -56,12 +61,66 @@ def find_mistake(model: Model | type[Model]) -> str | None:
     """Return one line on the first misspelt attribute or wrong value of a model; None if there is none.
 
     For a class, this leaves out what only an instance has: what `__init__` sets, and the values of properties.
+    A name that looks misspelt, but that the user's code may read, is no mistake: it gets a warning.
     """
     cls = model if isinstance(model, type) else type(model)
     parts = [] if isinstance(model, type) else [part for part in vars(model).values() if isinstance(part, Model)]
-    own = () if is_built_in_class(cls) else (*_find_misspellings(model, cls), *_find_wrong_values(model, cls))
-    wrapped = (find_mistake(part) for part in parts if is_built_in_class(cls))
-    return next(filter(None, (*own, *wrapped)), None)
+    if is_built_in_class(cls):
+        return next(filter(None, map(find_mistake, parts)), None)
+    finders = (_find_misspellings, _find_annotated_values, _find_ignored_defaults, _find_wrong_values)
+    return next(chain.from_iterable(find(model, cls) for find in finders), None)
+
+
+def find_hidden_values(model: Model) -> dict[str, Any]:
+    """Return the class attributes that the default of an inherited dataclass field hides in a model, by name.
+
+    After `class Mine(SA): K = 5`, the inherited `__init__` still sets the K of SA.
+    """
+    hidden = {}
+    for field in fields(model):
+        written = inspect.getattr_static(type(model), field.name, MISSING)
+        if written is MISSING or _is_descriptor(written) or isinstance(written, Field):
+            continue
+        with suppress(Exception):  # values that cannot be compared
+            value = getattr(model, field.name)
+            default = field.default if field.default_factory is MISSING else field.default_factory()
+            if written is not default and value == default != written:
+                hidden[field.name] = written
+    return hidden
+
+
+def _find_ignored_defaults(model: Model | type[Model], cls: type[Model]) -> Iterator[str]:
+    """Yield a line for each hidden value but `claims`, which only precede reads, and takes from the class."""
+    for name, value in ({} if isinstance(model, type) else find_hidden_values(model)).items():
+        if name == "claims":
+            continue
+        shown = _show(value)
+        metadata = cls.__dataclass_fields__[name].metadata
+        kind = next((kind for kind in ("parameter", "reading") if kind in metadata), None)
+        declaration = f"{name}: {type(value).__name__} = {f'{kind}(...)' if kind else shown}"
+        yield (
+            f"{cls.__name__}.{name} = {shown} has no effect, since {name} is a field of a base class: put "
+            f"@dataclass(frozen=True) above the class, and write `{declaration}`"
+            + (f" with the default {shown}" if kind else "")
+        )
+
+
+def _find_annotated_values(model: Model | type[Model], cls: type[Model]) -> Iterator[str]:
+    """Yield a line for each attribute with a colon in place of `=`, such as `load: "broadcast"`."""
+    known = {*NAMES, *(field.name for field in fields(cls))}
+    for owner in (base for base in cls.__mro__ if not is_built_in_class(base)):
+        annotations: dict[str, Any] = {}
+        with suppress(NameError):  # since Python 3.14, they are evaluated only now
+            annotations = inspect.get_annotations(owner)
+        for name, value in annotations.items():
+            if name not in known or name in vars(owner):
+                continue
+            if isinstance(value, str):
+                with suppress(ValueError, SyntaxError):
+                    value = ast.literal_eval(value)  # under `from __future__ import annotations`
+            is_type_name = isinstance(value, str) and not (name in CHOICES | COLLECTIONS and _fits(name, value))
+            if not is_type_name and (isinstance(value, str | int | float) or _is_collection(value)):
+                yield f"{owner.__name__}.{name} has a colon in place of =: write `{name} = {_show(value)}`"
 
 
 def suggest_property(text: str) -> str | None:
@@ -92,16 +151,18 @@ def _find_misspellings(model: Model | type[Model], cls: type[Model]) -> Iterator
     defined: set[str] = set()
     for owner, namespace in namespaces:
         defined |= namespace.keys()  # a misspelt name is harmless if its class, or a subclass, has the right one too
-        for name, value in namespace.items():
+        for name in list(namespace):
             if name in NAMES or name in inherited or name in options or name.startswith("_"):
                 continue
             for meant in (meant for meant in NAMES if meant not in defined and _is_misspelling(name, meant)):
                 if meant in REQUIRED_METHODS and getattr(cls, meant) is getattr(Model, meant):
                     yield f"{cls.__name__} does not define {meant}, but {name}: did you mean {meant}?"
-                elif _could_be_value(meant, value) and not is_used_by_user_code(cls, name):
-                    yield (
-                        f"{owner}.{name} is never used: did you mean {meant}? If not, begin its name with an underscore"
-                    )
+                elif _could_be_meant(model, name, meant):
+                    advice = f"did you mean {meant}? If not, begin its name with an underscore"
+                    if (use := find_use(cls, name)) is Use.NONE:
+                        yield f"{owner}.{name} is never used: {advice}"
+                    elif use is Use.POSSIBLE and not isinstance(model, type):
+                        warnings.warn(f"precede ignores {owner}.{name}: {advice}", stacklevel=1)
 
 
 def _normalize(name: str) -> str:
@@ -127,12 +188,26 @@ def _is_within_edits(a: str, b: str, edits: int) -> bool:
     return any(_is_within_edits(*rest, edits - 1) for rest in rests)
 
 
-def _could_be_value(attribute: str, value: Any) -> bool:
+def _could_be_meant(model: Model | type[Model], name: str, meant: str) -> bool:
+    """Return whether the member `name`, behind whichever decorators, could serve as the attribute `meant`."""
+    member = inspect.getattr_static(model, name, None)
+    if isinstance(model, type) and _is_descriptor(member):
+        return False  # the instance will tell
+    try:
+        # A cached property would store its value in the model.
+        return _fits(meant, member.func(model) if isinstance(member, cached_property) else getattr(model, name))
+    except Exception:  # a property that fails
+        return False
+
+
+def _is_descriptor(value: Any) -> bool:
+    return hasattr(type(value), "__get__")
+
+
+def _fits(attribute: str, value: Any) -> bool:
     """Return whether `value` looks like one that was meant for an attribute of the interface, even if it is wrong."""
     if attribute in METHODS:
-        return inspect.isfunction(value) and _accepts(value, ("self", *METHODS[attribute]))
-    if isinstance(value, property):
-        return attribute in ("self_addressed", "own_copy_modes")  # the two that `Model` has as properties
+        return callable(value) and not isinstance(value, type) and _accepts(value, METHODS[attribute])
     if attribute in TEXTS:
         return isinstance(value, str)
     if attribute in FLAGS:
@@ -160,14 +235,17 @@ def _find_wrong_values(model: Model | type[Model], cls: type[Model]) -> Iterator
             value = getattr(model, name)
         except Exception:  # an absent hook; or a property that fails, which is reported where it is needed
             continue
-        is_computed = isinstance(model, type) and hasattr(type(value), "__get__") and not callable(value)
+        is_computed = isinstance(model, type) and _is_descriptor(value) and not callable(value)
         if is_computed or isinstance(value, Field) or not (advice := _advise(cls, name, value)):
             continue
         # Precede can do without these, so a model may use their names for something else.
-        if name in (*TEXTS, *HOOKS, "hooks") and is_used_by_user_code(cls, name):
+        if name in (*TEXTS, *HOOKS, "hooks") and find_use(cls, name) is not Use.NONE:
             continue
-        shown = "a method" if inspect.isroutine(value) else " ".join(f"{value!r:.80}".split())
-        yield f"{cls.__name__}.{name} is {shown}: {advice}"
+        yield f"{cls.__name__}.{name} is {_show(value)}: {advice}"
+
+
+def _show(value: Any) -> str:
+    return "a method" if inspect.isroutine(value) else " ".join(f"{value!r:.80}".split())
 
 
 def _advise(cls: type[Model], name: str, value: Any) -> str | None:

@@ -187,7 +187,7 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
     is_faulty = any((options.duplicates, options.losses, options.crashes, options.restarts))
     properties = select_properties(options.properties, loaded.model, loaded.name, faulty=is_faulty)
     bounds = _choose_bounds(options, loaded.model, properties)
-    if bounds.groups and "groups" in loaded.model.parameters() and "groups" not in loaded.settings:
+    if bounds.groups and "groups" in loaded.parameters and "groups" not in loaded.settings:
         return _build_problem(replace(options, settings=(*options.settings, f"groups={options.groups}")), defaults)
     if isinstance(loaded.model, ExternalProgram) and loaded.model.is_maelstrom(bounds.processes):
         properties = properties if options.properties else MAELSTROM_PROPERTIES

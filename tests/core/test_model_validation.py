@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli import run
+from precede.checker.cli.check import parse_check
 from precede.checker.core.bounds import CHANNELS, DESTS
 from precede.checker.core.loading import load_model
 from precede.checker.core.properties import BUILT_IN_PROPERTIES, select_properties
@@ -16,9 +17,11 @@ from precede.models.validation import CHOICES, PROPERTY_TERMS
 
 TYPOS = Path(__file__).parents[1] / "cases" / "check" / "typos.py"
 HEAD = """
+import functools
 from dataclasses import dataclass
 from precede.models import Model, parameter
 from precede.models.null import Null
+from precede.models.sa import SA
 """
 
 
@@ -33,7 +36,17 @@ MISTAKES = {
     'laod = "broadcast"': "Mine.laod is never used: did you mean load?",
     'LOAD = "Broadcast"': "did you mean load?",
     'claim = "CausalOrder"': "did you mean claims?",
-    'channels = "fifo"\ndef send(self, state, message): return state.channels': "did you mean channel?",
+    '@property\ndef claim(self): return ("TotalOrder",)': "did you mean claims?",
+    '@functools.cached_property\ndef laod(self): return "broadcast"': "did you mean load?",
+    "@staticmethod\ndef recovr(state): pass": "did you mean recover?",
+    "@classmethod\ndef recovr(cls, state): pass": "did you mean recover?",
+    "@functools.cache\ndef recovr(self, state): pass": "did you mean recover?",
+    'claims: ("TotalOrder",)': "Mine.claims has a colon in place of =: write `claims = ('TotalOrder',)`",
+    'load: "broadcast"': "write `load = 'broadcast'`",
+    'direct: "False"': "write `direct = False`",
+    "@dataclass(frozen=True)\nclass Mine(SA):\n    K: 5": "write `K = 5`",
+    "class Mine(SA):\n    K = 5": "Mine.K = 5 has no effect, since K is a field of a base class",
+    "@dataclass(frozen=True)\nclass Mine(SA):\n    K = 5": "write `K: int = parameter(...)` with the default 5",
     "selfAddressed = False": "did you mean self_addressed?",
     "is_direct = False": "did you mean direct?",
     'titel = "mine"': "did you mean title?",
@@ -85,11 +98,42 @@ def test_the_checker_and_the_runtime_refuse_a_mistake_with_the_remedy(body, tmp_
         "hooks = [print]\nrecover = False\ndef start(self, me, processes): return self.hooks, self.recover",
         "def __init__(self): self.size = 4\ndef start(self, me, processes): return self.size",
         'direct = 1\nclaims = ["Delivery"]\nrecover = None',
+        'claims: tuple[str, ...]\nload: "str"\n@property\ndef claim(self): return 3',
+        "class Mine(SA):\n    K = 5\n    def __init__(self, **readings): super().__init__(K=5, **readings)",
+        "def traced(f): return lambda self, state, packet: f(self, state, packet)\nclass Mine(Null):\n"
+        "    def interval(self, state): pass\n    @traced\n    def receive(self, state, packet): self.interval(state)",
     ],
 )
+@pytest.mark.filterwarnings("error")
 def test_a_model_may_have_similar_names_of_its_own(body, tmp_path):
     model = write_model(tmp_path, body)
     assert type(load_model(model).model).__name__ == type(algorithms.load_model(model)).__name__ == "Mine"
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        'channels = "fifo"\ndef send(self, state, message): return state.channels',
+        'def on_signal(self, state, signal): pass\ndef route(self, kind): return getattr(self, "on_" + kind)',
+        "TABLE = []\nclass Mine(Null):\n    @(lambda f: TABLE.append(f) or f)\n    def on_signal(self, state, s): pass",
+    ],
+)
+def test_a_similar_name_that_may_be_read_gets_only_a_warning(body, tmp_path):
+    for load in (load_model, algorithms.load_model):
+        with pytest.warns(UserWarning, match=r"precede ignores Mine.\w+: did you mean (channel|signal)\?"):
+            load(write_model(tmp_path, body))
+
+
+def test_the_claims_of_a_plain_subclass_count_although_its_base_has_such_a_field(tmp_path):
+    base = '@dataclass(frozen=True)\nclass Base(Null):\n    claims: tuple = ("Delivery",)\n'
+    model = load_model(write_model(tmp_path, base + 'class Mine(Base):\n    claims = ("CausalOrder",)')).model
+    assert select_properties([], model) == ("CausalOrder",)
+    assert select_properties([], load_model(type(model)(claims=("Integrity",))).model) == ("Integrity",)
+
+
+def test_groups_reach_the_parameter_of_a_wrapped_model():
+    problem = parse_check(["bss-groups@oldest", "--groups", "1,3;2,3"]).build_problem()
+    assert problem.calls.model.inner.groups == problem.bounds.groups == ({1, 3}, {2, 3})
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ runs.
 
 from __future__ import annotations
 
+import copy
 import inspect
 import sys
 from collections.abc import Sequence
@@ -18,7 +19,7 @@ from typing import Any
 from precede.checker.support.errors import SpecificationError, UsageError
 from precede.models import Model
 from precede.models.catalog import CATALOG
-from precede.models.validation import find_mistake
+from precede.models.validation import find_hidden_values, find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from ..check_defaults import CheckDefault
 from ..external import PROGRAM_MODEL_NAME, ExternalProgram
@@ -52,6 +53,13 @@ class LoadedModel:
     """The labelled statements of the model's module; None where there is no source."""
     check_defaults: tuple[CheckDefault, ...] = field(default=(), compare=False)
     """The readings and settings that precede chose in place of the class's defaults."""
+
+    @property
+    def parameters(self) -> tuple[str, ...]:
+        """The names that --set accepts. For a name such as bss-groups@oldest, they are those of the wrapped model."""
+        return tuple(
+            (CATALOG.get(self.name.partition("@")[0], self.model) if self.built_in else self.model).parameters()
+        )
 
 
 def load_model(
@@ -112,7 +120,7 @@ def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: 
             )
         _require_no_mistake(model, name)
         letters = {reading_id: getattr(model, f.name) for reading_id, (f, _) in cls.readings().items()}
-        return LoadedModel(name, model, letters, built_in=False)
+        return LoadedModel(name, _take_class_claims(model), letters, built_in=False)
     letters, values = select_readings(name, cls, readings), select_settings(name, cls, settings)
     instance = _instantiate(cls, letters, values)
     _require_no_mistake(instance, name)
@@ -220,4 +228,12 @@ def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, An
         raise SpecificationError(
             f"{cls.__name__} cannot be made: {format_exception(error)}; give its fields ({names}) hashable defaults"
         ) from None
+    return _take_class_claims(model)
+
+
+def _take_class_claims(model: Model) -> Model:
+    """Return the model with the `claims` of its class, if the default of a base class's field has hidden them."""
+    if (claims := find_hidden_values(model).get("claims")) is not None:
+        model = copy.copy(model)
+        object.__setattr__(model, "claims", claims)
     return model
