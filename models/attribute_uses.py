@@ -43,10 +43,10 @@ def nested_code(code: CodeType) -> Iterator[CodeType]:
             yield from nested_code(constant)
 
 
-def reachable_code(members: Iterable[Any], excluded: Any = None) -> Iterator[CodeType]:
+def reachable_code(members: Iterable[Any], excluded: Iterable[Any] = ()) -> Iterator[CodeType]:
     """Yield the code of functions, properties and classes, of their nested functions, and of the functions and classes
-    of their own modules that they name. The function `excluded` is not entered."""
-    stack, seen = list(members), {id(excluded)}
+    of their own modules that they name. Those in `excluded` are not entered."""
+    stack, seen = list(members), set(map(id, excluded))
     while stack:
         member = stack.pop()
         if id(member) in seen:
@@ -78,7 +78,7 @@ def uses_attribute(cls: type, name: str) -> bool:
     members = [member for base in cls.__mro__ for key, member in vars(base).items() if key != name]
     if method is not None and any(part is method for member in members for part in _flatten(member)):
         return True
-    codes = [code for code in reachable_code(members, method) if code.co_name not in GENERATED_METHODS]
+    codes = [code for code in reachable_code(members, [method]) if code.co_name not in GENERATED_METHODS]
     constants = [*members, *(code.co_consts for code in codes)]
     is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
     if is_spelled and any("getattr" in code.co_names for code in codes):

@@ -162,7 +162,7 @@ def _find_misspellings(model: Model | type[Model], cls: type[Model]) -> Iterator
                     if (use := find_use(cls, name)) is Use.NONE:
                         yield f"{owner}.{name} is never used: {advice}"
                     elif use is Use.POSSIBLE and not isinstance(model, type):
-                        warnings.warn(f"precede ignores {owner}.{name}: {advice}", stacklevel=1)
+                        warnings.warn(f"{owner}.{name} may never be used: {advice}", stacklevel=1)
 
 
 def _normalize(name: str) -> str:

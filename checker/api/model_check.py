@@ -29,7 +29,13 @@ from precede.checker.core.problem import (
     Problem,
     SearchOptions,
 )
-from precede.checker.core.problem_options import PROBLEM_FIELDS, AnyModel, ProblemOptions, Property
+from precede.checker.core.problem_options import (
+    PROBLEM_FIELDS,
+    AnyModel,
+    ProblemOptions,
+    Property,
+    watch_inherited_steps,
+)
 from precede.checker.programs.model import as_program
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.options import (
@@ -393,6 +399,8 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
 
             return run_replica_check(replica_options, progress)
         problem = options.build_problem()
+        if options.mode is Mode.EXPLORE:
+            problem = watch_inherited_steps(problem)
         if progress is not None:
             progress.update(STARTING)
         report = _RUNNERS[options.mode](options, problem, progress)

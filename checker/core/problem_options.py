@@ -209,6 +209,17 @@ def _build_problem(options: ProblemOptions, defaults: tuple[CheckDefault, ...]) 
     return problem
 
 
+def watch_inherited_steps(problem: Problem) -> Problem:
+    """Return the problem with calls that also record which labelled steps of the model's base classes run."""
+    from .loading.inherited_steps import find_inherited_steps
+    from .model_calls import ModelCalls
+
+    calls = problem.calls
+    if calls.program or not (steps := find_inherited_steps(calls.loaded.model)):
+        return problem
+    return replace(problem, calls=ModelCalls(replace(calls.loaded, inherited_steps=steps), calls.bounds))
+
+
 def _load_scenario(options: ProblemOptions) -> Scenario | None:
     if options.scenario is None:
         return None

@@ -187,6 +187,11 @@ class LabelCount:
 
 
 @dataclass(frozen=True)
+class InheritedLabelCount(LabelCount):
+    """A labelled statement in the file of a base class. Its calls are not counted: `fired` is 1 if it ever ran."""
+
+
+@dataclass(frozen=True)
 class Result:
     """The result of one model-checking run. Counts that were not computed are None.
 
@@ -268,6 +273,12 @@ class Result:
         return [*self.caveats, *(self.sending.warnings if self.sending else ())]
 
     @property
+    def counted_labels(self) -> list[LabelCount] | None:
+        """The labels of the model's own file, whose calls were counted; None if none were."""
+        own = [count for count in self.labels or () if not isinstance(count, InheritedLabelCount)]
+        return own if own or self.labels == () else None
+
+    @property
     def unexecuted_steps(self) -> list[str]:
         """The labels of the steps that no explored run executed. The verdict says nothing about these steps."""
         return [count.label for count in self.labels or () if not count.fired]
@@ -321,7 +332,7 @@ class Result:
             }
             for p in self.properties
         }
-        labels = None if self.labels is None else [vars(count) for count in self.labels]
+        labels = None if self.counted_labels is None else [vars(count) for count in self.counted_labels]
         return RESULT.document(
             engine=self.engine,
             search=self.search,
@@ -359,7 +370,7 @@ class Result:
             seconds=round(self.seconds, 3),
             peak_memory_bytes=self.peak_memory_bytes,
             labels=labels,
-            unexecuted_steps=None if labels is None else self.unexecuted_steps,
+            unexecuted_steps=None if self.labels is None else self.unexecuted_steps,
             notes=list(self.notes),
             sending=self.sending and self.sending._asdict(),
             warnings=self.warnings,

@@ -257,8 +257,8 @@ def result_lines(
         ending = "the search ended early: " if result.stopped else ""
         summary.append(Text(f"{ending}{explain_incomplete(result)}"))
     summary += [Text(), *(count_lines(result) if verbose else coverage_lines(result))]
-    if verbose and result.labels is not None:
-        summary += [Text(), *label_lines(result.labels, result.complete)]
+    if verbose and result.counted_labels is not None:
+        summary += [Text(), *label_lines(result.counted_labels, result.complete)]
     if notes := [note for note in result.notes if verbose or not isinstance(note, Detail)]:
         summary += [Text(), *(Text(f"note: {note}") for note in notes)]
     return arrange_report(heading, verdict, run, summary)

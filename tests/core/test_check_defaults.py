@@ -59,6 +59,34 @@ def test_the_verdict_names_the_default_and_counts_the_steps_that_never_ran():
     assert "never executed" not in check("rst", sends=2)
 
 
+@pytest.mark.parametrize(
+    ("body", "unexecuted"),
+    [
+        ("pass", ["r2"]),
+        ("def receive(self, state, packet): return super().receive(state, packet)", ["r2"]),
+        ("def receive(self, state, packet): return Null.receive(self, state, packet)", None),
+    ],
+)
+def test_inherited_steps_that_never_ran_count_unless_they_are_overridden(body, unexecuted, tmp_path):
+    (tmp_path / "labelled_base.py").write_text(
+        "from precede.models.null import Null\n"
+        "class Base(Null):\n"
+        "    def receive(self, state, packet):\n"
+        "        if packet.message.number > 5:  # r1\n"
+        "            state = None  # r2\n"
+        "        return super().receive(state, packet)\n"
+    )
+    (tmp_path / "mine.py").write_text(f"from labelled_base import Base, Null\nclass Mine(Base):\n    {body}\n")
+    result = check(f"{tmp_path / 'mine.py'}:Mine", sends=1)
+    assert (result.json["unexecuted_steps"], result.json["labels"]) == (unexecuted, None)
+    assert ("1 step of the model was never executed" in result) == bool(unexecuted)
+
+
+def test_a_variant_of_a_built_in_model_has_the_unexecuted_steps_of_its_base():
+    assert check("sa-mixed", sends=1).json["unexecuted_steps"] == ["x3", "x3 count", "x2", "x2 reset", "x2 count"]
+    assert check("ks-sequence", sends=1).json["unexecuted_steps"].count("RCV(1)") == 0  # it overrides that method
+
+
 def test_an_exploration_that_was_begun_without_the_default_resumes_without_it(tmp_path):
     new = ExploreOptions(model="sa", out=tmp_path).build_problem()
     assert not lacks_default_settings(new, tmp_path)

@@ -120,7 +120,7 @@ def test_a_model_may_have_similar_names_of_its_own(body, tmp_path):
 )
 def test_a_similar_name_that_may_be_read_gets_only_a_warning(body, tmp_path):
     for load in (load_model, algorithms.load_model):
-        with pytest.warns(UserWarning, match=r"precede ignores Mine.\w+: did you mean (channel|signal)\?"):
+        with pytest.warns(UserWarning, match=r"Mine.\w+ may never be used: did you mean (channel|signal)\?"):
             load(write_model(tmp_path, body))
 
 

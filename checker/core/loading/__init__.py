@@ -23,6 +23,7 @@ from precede.models.validation import find_hidden_values, find_mistake
 from precede.models.wrapped import WRAPPERS, wrapped
 from ..check_defaults import CheckDefault
 from ..external import PROGRAM_MODEL_NAME, ExternalProgram
+from .inherited_steps import InheritedStep
 from .labels import ModuleLabels, instrument
 from .model_options import select_readings, select_settings
 from .user_code import (
@@ -53,6 +54,8 @@ class LoadedModel:
     """The labelled statements of the model's module; None where there is no source."""
     check_defaults: tuple[CheckDefault, ...] = field(default=(), compare=False)
     """The readings and settings that precede chose in place of the class's defaults."""
+    inherited_steps: tuple[InheritedStep, ...] = field(default=(), compare=False, repr=False)
+    """The labelled steps in other files that calls are watched for. Only a check asks for that."""
 
     @property
     def parameters(self) -> tuple[str, ...]:

@@ -55,6 +55,8 @@ class LabelledStatement:
     fired: int
     changed: int | None = None
     waited: int | None = None
+    header: range = range(0)
+    """Its lines, without those of its nested blocks."""
 
 
 @dataclass
@@ -154,7 +156,8 @@ class _Instrumenter:
         return len(self.labels.marks) - 1
 
     def _instrument_statement(self, statement: ast.stmt, label: str, owner: str | None) -> list[ast.stmt]:
-        entry = LabelledStatement(label, statement.lineno, owner, self._allocate_mark())
+        header = _header_lines(statement)
+        entry = LabelledStatement(label, statement.lineno, owner, self._allocate_mark(), header=header)
         self.labels.statements.append(entry)
         result = [*_parse_at(f"__marks__[{entry.fired}] = 1", statement), statement]
         if isinstance(statement, ast.If) and _find_wait_return(statement):

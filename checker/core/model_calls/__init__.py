@@ -30,6 +30,7 @@ from ..external import ExternalProgram
 from ..identity import count_changeable, freeze, is_identical
 from ..incarnations import tag_message
 from ..loading import LoadedModel
+from ..loading.inherited_steps import StepTracer
 from ..loading.user_code import (
     calls_user_code,
     format_exception,
@@ -96,6 +97,7 @@ class ModelCalls(ContractChecker):
         self._marks = loaded.labels.marks if loaded.labels else bytearray()
         self._no_marks = bytes(len(self._marks))
         self._mark_counts: dict[bytes, int] = {}
+        self._tracer = StepTracer(loaded.inherited_steps, len(self._marks)) if loaded.inherited_steps else None
         self._call_count = 0
         is_sampled = not checks_every_call()
         self._checked_until = FULLY_CHECKED_CALLS if loaded.built_in and is_sampled else math.inf
@@ -313,10 +315,13 @@ class ModelCalls(ContractChecker):
     def labels(self, marks: dict[bytes, int] | None = None) -> tuple[LabelCount, ...] | None:
         """Return the coverage of the labelled statements over all calls so far, or over the calls counted in `marks`.
         Return None if the model has no source or no labels."""
-        if self.loaded.labels is None or not self.loaded.labels.statements:
-            return None
-        owners = find_label_owners(self.model)
-        return self.loaded.labels.counts(self._mark_counts if marks is None else marks, owners)
+        records, own = self._mark_counts if marks is None else marks, None
+        if self.loaded.labels is not None and self.loaded.labels.statements:
+            own = self.loaded.labels.counts(records, find_label_owners(self.model))
+        if self._tracer is None:
+            return own
+        redefined = {count.label for count in own or ()}
+        return (*(own or ()), *(count for count in self._tracer.count(records) if count.label not in redefined))
 
     @calls_user_code
     def _call(self, method: str, validate: Callable[..., Validated], *arguments: Any) -> Validated:
@@ -329,10 +334,13 @@ class ModelCalls(ContractChecker):
                 return cast(Validated, self._call_twice(method, validate, arguments))
             marks, counts, single = self._marks, self._mark_counts, self._single
             marks[:] = self._no_marks
+            inherited = b""
             try:
-                if single:
-                    if self.bounds.restarts and self._hidden_state:
-                        self._hidden_state.clear_cached_messages()
+                if single and self.bounds.restarts and self._hidden_state:
+                    self._hidden_state.clear_cached_messages()
+                if self._tracer and self._tracer.is_needed(counts):
+                    result, inherited = self._tracer.call(single.evaluate if single else self._run, method, arguments)
+                elif single:
                     result = single.evaluate(method, arguments)
                 elif (result := getattr(self.model, method)(*arguments)) is not None and type(result) is not Step:
                     result = _collect_steps(method, result)
@@ -343,13 +351,19 @@ class ModelCalls(ContractChecker):
                 return cast(Validated, self._call_twice(method, validate, arguments))
             validated = validate(result, *arguments)
             flags = bytes(marks)
-            counts[flags] = counts.get(flags, 0) + 1
+            record = flags + inherited
+            counts[record] = counts.get(record, 0) + 1
             # `seen.bits` says whose iteration order the call has used (`order_probes`). That of anything but a set
             # matters only once the model is known to fill a dict from a set.
             if single and seen.bits and (seen.bits != OTHER_ORDER or self._fills_dict_from_set):
                 validated = self._test_observed_orders(single, method, validate, arguments, validated)
                 marks[:] = flags
             return validated
+
+    def _run(self, method: str, arguments: tuple[Any, ...]) -> Any:
+        """Call a method once, and run it to its end if it is a generator. `_call` has this inline, for speed."""
+        result = getattr(self.model, method)(*arguments)
+        return result if result is None or type(result) is Step else _collect_steps(method, result)
 
     def _test_observed_orders(
         self, single: SingleCaller, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...], result: Any
@@ -377,9 +391,14 @@ class ModelCalls(ContractChecker):
         frozen_arguments = [freeze(value, []) for value in arguments] if traits & MAY_CHANGE else None
         random_states = self._hidden_state.read_generators() if self._hidden_state else []
         self._marks[:] = self._no_marks
-        result = validate(self._evaluate(method, arguments), *arguments)
+        if self._tracer and self._tracer.is_needed(self._mark_counts):
+            result, inherited = self._tracer.call(self._evaluate, method, arguments)
+        else:
+            result, inherited = self._evaluate(method, arguments), b""
+        result = validate(result, *arguments)
         marks = bytes(self._marks)
-        self._mark_counts[marks] = self._mark_counts.get(marks, 0) + 1
+        record = marks + inherited
+        self._mark_counts[record] = self._mark_counts.get(record, 0) + 1
         if frozen_arguments is not None and [freeze(value, []) for value in arguments] != frozen_arguments:
             raise self._error(
                 f"{method} changes the state or packet that it is given in a part that is declared immutable, such as "

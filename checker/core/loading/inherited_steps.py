@@ -1,0 +1,127 @@
+"""Finds out whether the labelled steps that a model inherits from another file ever run.
+
+Only the model's own file is instrumented (`labels`); its base classes come from ordinary imports, and other models
+share them. So their steps are watched with `sys.settrace`, and only until each has run once.
+"""
+
+from __future__ import annotations
+
+import linecache
+import sys
+from collections.abc import Iterable, Sequence
+from types import CodeType, FrameType
+from typing import Any, NamedTuple
+
+from precede.models import Model
+from precede.models.attribute_uses import reachable_code
+from precede.models.validation import METHODS
+from ..result import InheritedLabelCount
+from .labels import instrument
+
+
+class InheritedStep(NamedTuple):
+    """A label, with the file and the line of each part of its statements."""
+
+    label: str
+    lines: frozenset[tuple[str, int]]
+
+
+def find_inherited_steps(model: Model) -> tuple[InheritedStep, ...]:
+    """Return the labelled steps in those files of a model's classes that are not instrumented."""
+    modules = (sys.modules.get(base.__module__) for base in type(model).__mro__)
+    files = [getattr(module, "__file__", None) for module in modules if not hasattr(module, "__marks__")]
+    used = {(code.co_filename, line) for code in _list_used_code(type(model)) for _, _, line in code.co_lines()}
+    steps: dict[str, set[tuple[str, int]]] = {}
+    for file in dict.fromkeys(filter(None, files)):
+        if not any(name == file for name, _ in used):
+            continue
+        try:
+            statements = instrument("".join(linecache.getlines(file)), file)[1].statements
+        except SyntaxError:  # it was edited since its import
+            continue
+        for statement in sorted(statements, key=lambda statement: statement.line):
+            if lines := {(file, line) for line in statement.header} & used:
+                steps.setdefault(statement.label, set()).update(lines)
+    return tuple(InheritedStep(label, frozenset(lines)) for label, lines in steps.items())
+
+
+def _list_used_code(cls: type[Model]) -> list[CodeType]:
+    """Return the code that the methods of the interface lead to. An overridden method counts only if it is called."""
+    bases = [base for base in cls.__mro__ if base not in Model.__mro__]
+    found: dict[int, Any] = {}
+
+    def add(names: Iterable[str], classes: Sequence[type]) -> None:
+        """Add the first definition of each name in `classes`, and all that it may call."""
+        for name in names:
+            owner = next((each for each in classes if name in vars(each)), None)
+            if owner is None or id(member := vars(owner)[name]) in found:
+                continue
+            found[id(member)] = member
+            for code in reachable_code([member], excluded=bases):
+                add(code.co_names, bases)
+                if "super" in code.co_names:
+                    add(code.co_names, bases[bases.index(owner) + 1 :])
+                for named in (base for base in bases if base.__name__ in code.co_names):
+                    add(code.co_names, [base for base in bases if base in named.__mro__])
+
+    add(METHODS, bases)
+    return list(reachable_code(found.values(), excluded=bases))
+
+
+class StepTracer:
+    """Gives each inherited step a mark. In a coverage record, these follow the `offset` marks of the model's file.
+
+    A record has them only if its call was traced, which is needless once the records have every step.
+    """
+
+    def __init__(self, steps: tuple[InheritedStep, ...], offset: int) -> None:
+        self._steps, self._offset = steps, offset
+        self._marks = bytearray(len(steps))
+        self._records: dict[bytes, int] | None = None
+        self._record_count = 0
+        self._pending: dict[tuple[str, int], int] = {}
+        """The mark for each line of the steps that the records lack."""
+        self._has_pending: dict[tuple[str, int, str], bool] = {}
+        """A cache: whether a function, given by its file, first line and name, has such a line."""
+
+    def is_needed(self, records: dict[bytes, int]) -> bool:
+        """Return whether these coverage records lack a step, and choose those steps for `call`."""
+        if records is not self._records or len(records) != self._record_count:
+            self._records, self._record_count = records, len(records)
+            executed = self._find_executed(records)
+            pending = {line: at for at, step in enumerate(self._steps) if at not in executed for line in step.lines}
+            if pending != self._pending:
+                self._pending, self._has_pending = pending, {}
+        return bool(self._pending)
+
+    def call(self, function: Any, *arguments: Any) -> tuple[Any, bytes]:
+        """Return the result of a call, and its marks."""
+        self._marks = bytearray(len(self._steps))
+        before = sys.gettrace()
+        sys.settrace(self._enter)
+        try:
+            result = function(*arguments)
+        finally:
+            sys.settrace(before)
+        return result, bytes(self._marks)
+
+    def count(self, records: dict[bytes, int]) -> tuple[InheritedLabelCount, ...]:
+        """Return for each step whether it ran."""
+        executed = self._find_executed(records)
+        return tuple(InheritedLabelCount(step.label, int(at in executed)) for at, step in enumerate(self._steps))
+
+    def _find_executed(self, records: Iterable[bytes]) -> set[int]:
+        return {at for marks in {each[self._offset :] for each in records} for at, mark in enumerate(marks) if mark}
+
+    def _enter(self, frame: FrameType, event: str, argument: Any) -> Any:
+        code = frame.f_code
+        key = code.co_filename, code.co_firstlineno, code.co_name
+        if (has_pending := self._has_pending.get(key)) is None:
+            has_pending = any((code.co_filename, line) in self._pending for _, _, line in code.co_lines())
+            self._has_pending[key] = has_pending
+        return self._note_line if has_pending else None
+
+    def _note_line(self, frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "line" and (at := self._pending.get((frame.f_code.co_filename, frame.f_lineno))) is not None:
+            self._marks[at] = 1
+        return self._note_line
