@@ -1,7 +1,6 @@
 """Audit all executions in a set of logs, locally or on Spark. Both ways call `execution_audit.audit` for each one.
 
-An *execution* is one recorded run of a system, and its *document* is its result as JSON. A *doubt* is a reason why the
-audit is incomplete.
+An *execution* is one recorded run of a system, and its *document* is its result as JSON.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ from .matching.message_ids import replace_column
 from .on_spark.cluster import Cluster
 from .order.evidence import Evidence
 from .output.documents import NOTHING_COMPARED
-from .output.report import build_json_report, format_key_doubt, format_location, severity
+from .output.report import build_json_report, format_key_reason, format_location, severity
 from .output.store import AuditStore
 from .problem_codes import PROBLEM_CODES
 from .readers.detection import CLOCKS, SHIVIZ, SPANS
@@ -111,10 +110,10 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
         engine=engine, notes=request.read_options.notes, rules=request.rules, command=request.command,
         evidence=Evidence(request.rules.key, len(logs)), unread=request.read_options.unread,
     )  # fmt: skip
-    doubts = _collect_executions(result, _finish_rows(batches, store), request.traces)
+    reasons = _collect_executions(result, _finish_rows(batches, store), request.traces)
     result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]
     result.key_field = None if request.rules.key else _guess_key_field(survey)
-    result.doubts = _choose_doubts(result, survey, doubts)
+    result.doubts = _choose_reasons(result, survey, reasons)
     if store:
         store.finish(build_json_report(result), request.diagrams)
     return result
@@ -166,12 +165,12 @@ def _finish_rows(batches: RowBatches, store: AuditStore | None) -> Iterator[dict
 
 
 def _collect_executions(result: AuditOutcome, rows: Iterable[dict[str, Any]], max_traces: int) -> dict[str, str]:
-    """Add the executions to `result`, with at most `max_traces` excerpts. Return one doubt for each code.
+    """Add the executions to `result`, with at most `max_traces` excerpts. Return one reason for each code.
 
-    The order of `rows` depends on the engine, so it must not matter. A doubt or a deviation is that of the first
+    The order of `rows` depends on the engine, so it must not matter. A reason or a deviation is that of the first
     execution by name, and the documents and excerpts that are kept are those of the worst executions.
     """
-    doubts: dict[str, tuple[str, str]] = {}  # the execution and the text
+    reasons: dict[str, tuple[str, str]] = {}  # the execution and the text
     deviations: dict[str, dict[str, Any]] = {}
     excerpts: list[_Excerpts] = []
     for row in rows:
@@ -179,9 +178,9 @@ def _collect_executions(result: AuditOutcome, rows: Iterable[dict[str, Any]], ma
         document = stored | {name: value for name, value in NOTHING_COMPARED.items() if name not in stored}
         if document["problem_counts"] and not _is_violated(document):
             document["verdict"] = "incomplete"  # the first release stored the class of the events that it understood
-        for code, text in _collect_doubts(document).items():
-            doubt = document["execution"], text
-            doubts[code] = min(doubt, doubts.get(code, doubt))
+        for code, text in _collect_reasons(document).items():
+            reason = document["execution"], text
+            reasons[code] = min(reason, reasons.get(code, reason))
         _add_to_result(result, document)
         if (model := document["model"]) and model["verdict"] not in (FOLLOWS, UNDECIDED):
             deviations[document["execution"]] = model
@@ -193,7 +192,7 @@ def _collect_executions(result: AuditOutcome, rows: Iterable[dict[str, Any]], ma
         _keep_worst_documents(result)
     result.documents.sort(key=lambda document: document["execution"])
     result.deviation = deviations[min(deviations)] if deviations else None
-    return {code: text for code, (_, text) in doubts.items()}
+    return {code: text for code, (_, text) in reasons.items()}
 
 
 class _Excerpts(NamedTuple):
@@ -219,40 +218,40 @@ def _guess_key_field(survey: LogSurvey) -> str | None:
     return next((name for log in survey.logs for name in log.form.layout.fields.get("key", ())), None)
 
 
-def _choose_doubts(result: AuditOutcome, survey: LogSurvey, by_code: dict[str, str]) -> list[str]:
+def _choose_reasons(result: AuditOutcome, survey: LogSurvey, by_code: dict[str, str]) -> list[str]:
     """Return why the audit is incomplete. Only the likeliest root cause is named, since it explains the others."""
     if "no-message" in by_code and all(log.format == SPANS for log in survey.logs):
         has_sends = any(stats.sends for stats in survey.stats)
         advice = "; if they are only the producers', name the consumers' files too" if has_sends else ""
         by_code = by_code | {"no-message": NO_MESSAGING_SPAN_HINT + advice}
     found = [by_code[code] for code in ("one-process", *PROBLEM_CODES, "no-message", "model") if code in by_code]
-    doubts = survey.doubts() or found[:1]
+    reasons = survey.list_incomplete_reasons() or found[:1]
     if "no-message" in by_code or not result.executions:
-        doubts = [*filter(None, [suggest_sequence(survey.stats)]), *doubts]
-    if not (doubts or result.executions):
+        reasons = [*filter(None, [suggest_sequence(survey.stats)]), *reasons]
+    if not (reasons or result.executions):
         return [NO_MESSAGE_HINT]
     if result.verdict == Verdict.VIOLATED:
-        return doubts
-    if result.key_field and (key_doubt := format_key_doubt(result)):
-        return [key_doubt, *doubts]
+        return reasons
+    if result.key_field and (key_reason := format_key_reason(result)):
+        return [key_reason, *reasons]
     checked = result.evidence.check()
-    return doubts or ([] if checked.verdict == Verdict.HOLDS else [checked.note])
+    return reasons or ([] if checked.verdict == Verdict.HOLDS else [checked.note])
 
 
-def _collect_doubts(document: dict[str, Any]) -> dict[str, str]:
+def _collect_reasons(document: dict[str, Any]) -> dict[str, str]:
     """Return the reasons why an execution was not checked completely, keyed by problem code."""
     problems = reversed(document["problems"])
-    doubts = {p["code"]: f"{format_location(p)}: {PROBLEM_CODES[p['code']]}" for p in problems}
+    reasons = {p["code"]: f"{format_location(p)}: {PROBLEM_CODES[p['code']]}" for p in problems}
     if example := next((p for p in document["problems"] if p["code"] == "reversed-by-time"), None):
-        doubts[example["code"]] = f"{format_location(example)}: {example['text']}; {PROBLEM_CODES[example['code']]}"
+        reasons[example["code"]] = f"{format_location(example)}: {example['text']}; {PROBLEM_CODES[example['code']]}"
     if document["copies"] == document["undelivered"]:
         hint = NO_DELIVERY_HINT if document["messages"] else NO_MESSAGE_HINT
-        doubts["no-message"] = f"{shorten(document['execution'])}: {hint}"
+        reasons["no-message"] = f"{shorten(document['execution'])}: {hint}"
     elif document["processes"] < 2:
-        doubts["one-process"] = f"{shorten(document['execution'])}: {ONE_PROCESS_HINT}"
+        reasons["one-process"] = f"{shorten(document['execution'])}: {ONE_PROCESS_HINT}"
     if (model := document.get("model")) and model["verdict"] == UNDECIDED:
-        doubts["model"] = f"--model {model['name']}: {model['explanation']}"
-    return doubts
+        reasons["model"] = f"--model {model['name']}: {model['explanation']}"
+    return reasons
 
 
 def _add_to_result(result: AuditOutcome, document: dict[str, Any]) -> None:

@@ -1,6 +1,6 @@
 """`precede audit --follow`: monitor a growing log file, or standard input, and check each line as it arrives.
 
-A *doubt* is a reason why the verdict cannot be "holds". A monitor remembers the last `window` messages.
+ A monitor remembers the last `window` messages.
 
 `follow` decodes chunks of bytes into lines, and feeds them to a `_Follower`. That detects the format from the first
 lines, parses each line into a row of `tables.EVENTS`, and checks it in one of two ways. Plain sends and deliveries go
@@ -426,15 +426,15 @@ class _Follower:
         for monitors in self.monitors.values():
             self._report(monitors[self.checked_kind].finish())
 
-    def _find_doubts(self) -> Iterator[str]:
+    def _find_incomplete_reasons(self) -> Iterator[str]:
         """Yield the reasons why a part of the log was not checked."""
         if not self.deliveries and (advice := suggest_sequence([self.stats])):
             yield advice
-        yield from self.stats.doubts()
+        yield from self.stats.list_incomplete_reasons()
         if self.problems:
             yield f"{counted(self.problems, 'line')} could not be checked"
         if self.latest:
-            yield from self.latest.doubts.values()
+            yield from self.latest.incomplete_reasons.values()
         silent = self.processes_by_kind[RECEIVE] - self.processes_by_kind[DELIVER]
         if self.checked_kind == DELIVER and silent:
             yield f"{shorten(min(silent))} logs only receipts; if they are its deliveries, give --deliver WORD"
@@ -454,21 +454,21 @@ class _Follower:
             return [format_pair_count(evidence), "not compared: one key at different replicas or senders (--key)"]
         return [format_pair_count(evidence)]
 
-    def report_verdict(self, doubts: list[str]) -> int:
-        """Emit the final line, with these doubts and all others, and return the exit code."""
-        doubts = [*doubts, *self._find_doubts()]
+    def report_verdict(self, reasons: list[str]) -> int:
+        """Emit the final line, with these reasons for incomplete and all others, and return the exit code."""
+        reasons = [*reasons, *self._find_incomplete_reasons()]
         deliveries = counted(self.deliveries, "delivery", "deliveries")
         if self.violations:
             how = "came too early or raced" if self.rules.key else "came too early"
-            self.emit("; ".join([f"violated: {self.violations:,} of {deliveries} {how}", *doubts]))
+            self.emit("; ".join([f"violated: {self.violations:,} of {deliveries} {how}", *reasons]))
             return VIOLATED
-        if not doubts:
+        if not reasons:
             evidence = self._collect_evidence()
             checked = evidence.check()
             if checked.verdict == Verdict.HOLDS:
                 clauses = self._describe_coverage(evidence) + ([SPANS_CAVEAT] if self.form.format == SPANS else [])
                 self.emit("; ".join([f"holds: no violation in {deliveries}", *clauses]))
                 return HOLDS
-            doubts = [checked.note]
-        self.emit("; ".join([f"incomplete: no violation in {deliveries}", *doubts]))
+            reasons = [checked.note]
+        self.emit("; ".join([f"incomplete: no violation in {deliveries}", *reasons]))
         return INCOMPLETE

@@ -51,7 +51,7 @@ class Window:
         self.next_analysis = 0.0
         self.totals: Counter[str] = Counter()
         self.evidence = Evidence(rules.key)
-        self.doubts: dict[str, str] = {}
+        self.incomplete_reasons: dict[str, str] = {}
         self.processes = 0
         self.has_dropped = False
 
@@ -102,13 +102,13 @@ class Window:
         """Count the deliveries and report the problems of the lines that are new up to `settle`."""
         for problem in analysis.problems:
             if self.settled < problem.line <= settle:
-                self.doubts.setdefault(problem.code, PROBLEM_CODES[problem.code])
+                self.incomplete_reasons.setdefault(problem.code, PROBLEM_CODES[problem.code])
                 yield Finding(False, problem.line, problem.text)
         for code, count in analysis.problem_counts.items():
             lines = [problem.line for problem in analysis.problems if problem.code == code]
             # Only the first problems of each code are listed, so the others have no line to be settled by.
             if count > len(lines) and code not in ("never-sent", "unmatched-span"):  # those also come from dropping
-                self.doubts.setdefault(code, PROBLEM_CODES[code])
+                self.incomplete_reasons.setdefault(code, PROBLEM_CODES[code])
         if (handlers := analysis.handlers) is None:
             return
         execution, paired = handlers.execution, handlers.paired
@@ -118,12 +118,16 @@ class Window:
         lacks_send = (paired.fault == NEVER_SENT) & is_new
         undelivered_sends = paired.send[(paired.send >= 0) & (paired.deliveries == 0)]
         if lacks_send.any() or (keep and (execution.line[undelivered_sends] <= keep).any()):
-            self.doubts.setdefault("window", "a message's send and delivery are not both within --window")
+            self.incomplete_reasons.setdefault("window", "a message's send and delivery are not both within --window")
         by_likely_key = analysis.key_check
         if by_likely_key and len(join_pairs(by_likely_key.early, by_likely_key.races, by_likely_key.undecided).event):
-            self.doubts.setdefault("key", "messages of one key may be out of order across replicas; give --key FIELD")
+            self.incomplete_reasons.setdefault(
+                "key", "messages of one key may be out of order across replicas; give --key FIELD"
+            )
         if by_likely_key and len(by_likely_key.reversed.event):
-            self.doubts.setdefault("key", "messages of one key come against the order of their sends; give --key FIELD")
+            self.incomplete_reasons.setdefault(
+                "key", "messages of one key come against the order of their sends; give --key FIELD"
+            )
         if by_likely_key:
             self.totals["unordered"] += by_likely_key.not_compared["unordered"]
         self.totals.update(analysis.check.not_compared, clocks=analysis.check.uses_clocks)

@@ -124,8 +124,8 @@ def _find_broadcasts(
         votes = np.bincount(scope[done[first]], np.where(replicas > 1, 1, -1), scope.max(initial=0) + 1)
         return votes[scope] > 0  # type: ignore[no-any-return]
 
-    by_topic, lane = is_mostly_shared(combine(service, topic)), combine(service, key)
-    is_mixed = np.isin(lane, lane[by_topic]) & np.isin(lane, lane[~by_topic])
+    by_topic, group = is_mostly_shared(combine(service, topic)), combine(service, key)
+    is_mixed = np.isin(group, group[by_topic]) & np.isin(group, group[~by_topic])
     return np.where(is_mixed, is_mostly_shared(service), by_topic)
 
 

@@ -12,9 +12,10 @@ the *key*. If replica 2 handles "cancel" from 10.0 s to 10.1 s, and replica 1 ha
 Every check has the same shape:
 
 - `Handlers.choose` picks the attempts that count.
-- Each gets a *lane*, a number shared by the deliveries that must be in order: its process, or its consumer and key.
-- `Lanes.find_latest` (see `ordered_pairs`) gives each delivery the causal predecessor in its lane that was handled
-  last. The delivery is early if that one came after it. `build_pairs` turns the answer into `Pairs`.
+- Each gets an *ordering group*, a number shared by the deliveries that must be in order: its process, or its consumer
+  and key.
+- `OrderingGroups.find_latest` (see `ordered_pairs`) gives each delivery the causal predecessor in its group that was
+  handled last. The delivery is early if that one came after it. `build_pairs` turns the answer into `Pairs`.
 
 Spark has already checked each key with DataFrames, and only those that failed are compared (see `ordered_runs`).
 
@@ -40,7 +41,7 @@ from ..readers.times import units_per_second
 from ..tables import DELIVER, OTHER, RECEIVE, UNHANDLED, UNMATCHED
 from .concurrency import Order, split_threads
 from .consumers import find_consumers
-from .ordered_pairs import Lanes, build_flow, combine
+from .ordered_pairs import OrderingGroups, build_flow, combine
 from .ordered_runs import NO_ORDERED_RUN, read_ordered_runs
 
 
@@ -258,24 +259,24 @@ class Handlers:
         others = events[latest[latest >= 0]]
         return Pairs(events[latest >= 0], others, self.execution.message[others].astype(np.int64))
 
-    def _lanes(self, events: Array, lane: Array) -> Lanes:
-        """Return the messages of `events`, each in its `lane`, ready for the search of predecessors."""
-        return Lanes(self.flow, self.execution.message[events], lane)
+    def _groups(self, events: Array, group: Array) -> OrderingGroups:
+        """Return the messages of `events`, each in its `group`, ready for the search of predecessors."""
+        return OrderingGroups(self.flow, self.execution.message[events], group)
 
     def split_failures(self, events: Array) -> tuple[Array, Array]:
         """Return the events that count as deliveries, and those that do not because they failed."""
         is_failed = self.failed[events] & (self.rules.attempt == "successful")
         return events[~is_failed], events[is_failed]
 
-    def _find_overtakers(self, events: Array, lane: Array, messages: Array, lanes: Array) -> Pairs:
-        """Return the `events` that have a predecessor among `messages`, which are never handled in their `lanes`."""
+    def _find_overtakers(self, events: Array, group: Array, messages: Array, groups: Array) -> Pairs:
+        """Return the `events` that have a predecessor among `messages`, which are never handled in their `groups`."""
         if not len(messages):
             return Pairs()
-        # The missing messages join the lanes with a higher value, so that one of them is found if it precedes.
+        # The missing messages join the groups with a higher value, so that one of them is found if it precedes.
         message = np.concatenate([self.execution.message[events], messages])
         is_missing = np.arange(len(message)) >= len(events)
-        dense = np.unique(np.concatenate([lane, lanes]), return_inverse=True)[1]
-        latest = Lanes(self.flow, message, dense).find_latest(is_missing)[0][: len(events)]
+        dense = np.unique(np.concatenate([group, groups]), return_inverse=True)[1]
+        latest = OrderingGroups(self.flow, message, dense).find_latest(is_missing)[0][: len(events)]
         found = latest >= len(events)
         return Pairs(events[found], np.full(found.sum(), -1), message[latest[found]].astype(np.int64))
 
@@ -292,18 +293,18 @@ class Handlers:
     def count_pairs(self, events: Array) -> OrderCheck:
         """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
         process, consumer = self.execution.process[events], self.consumer[events]
-        check = OrderCheck(self._lanes(events, process).count_pairs())
+        check = OrderCheck(self._groups(events, process).count_pairs())
         if _has_several_values(consumer, process).any():
-            together = self._lanes(events, consumer).count_pairs()
-            apart = self._lanes(events, combine(consumer, process)).count_pairs()
+            together = self._groups(events, consumer).count_pairs()
+            apart = self._groups(events, combine(consumer, process)).count_pairs()
             check.not_compared["replicas"] = together - apart
         self._record_omissions(check, events, process)
         return check
 
-    def _record_omissions(self, check: OrderCheck, events: Array, lane: Array) -> None:
+    def _record_omissions(self, check: OrderCheck, events: Array, group: Array) -> None:
         """Record the pairs within batches, and the unmatched sends and spans, as not compared."""
         if self.has_batches:
-            check.not_compared["batches"] = self._lanes(events, combine(lane, self.position[events])).count_pairs()
+            check.not_compared["batches"] = self._groups(events, combine(group, self.position[events])).count_pairs()
             check.pairs -= check.not_compared["batches"]
         sent = self.paired.send[(self.paired.send >= 0) & (self.paired.copy_end == self.paired.copy_start)]
         for cause, word in (("unmatched", UNMATCHED), ("unhandled", UNHANDLED)):
@@ -338,25 +339,25 @@ class Handlers:
         """Check that each process starts its handlers in causal order. `races`: those that end in the other order."""
         execution, sender = self.execution, self.sender
         events, failures = self.split_failures(chosen)
-        check, lane = self.count_pairs(events), execution.process[events].astype(np.int64)
-        # A process that handles a message once for each of its consumer groups gets a lane for each group.
-        _, first, counts = np.unique(combine(lane, execution.message[events]), return_index=True, return_counts=True)
-        has_groups = np.isin(lane, lane[first[counts > 1]])
-        lane = np.where(has_groups, len(execution.processes) + combine(lane, self.consumer[events]), lane)
+        check, group = self.count_pairs(events), execution.process[events].astype(np.int64)
+        # A process that handles a message once for each of its consumer groups gets an ordering group for each group.
+        _, first, counts = np.unique(combine(group, execution.message[events]), return_index=True, return_counts=True)
+        has_groups = np.isin(group, group[first[counts > 1]])
+        group = np.where(has_groups, len(execution.processes) + combine(group, self.consumer[events]), group)
         lost, to = self.find_undelivered()
 
-        def find_early(lane: Array, lost_lane: Array) -> Pairs:
-            """Return the deliveries ahead of a predecessor in their lane, which comes later or is `lost`."""
-            dense = np.unique(lane, return_inverse=True)[1]
-            found = self.build_pairs(events, self._lanes(events, dense).find_latest(self.position[events])[0])
+        def find_early(group: Array, lost_group: Array) -> Pairs:
+            """Return the deliveries ahead of a predecessor in their ordering group, which comes later or is `lost`."""
+            dense = np.unique(group, return_inverse=True)[1]
+            found = self.build_pairs(events, self._groups(events, dense).find_latest(self.position[events])[0])
             found = found.select(self.position[found.other] > self.position[found.event])
-            return join_pairs(found, self._find_overtakers(events, lane, lost, lost_lane))
+            return join_pairs(found, self._find_overtakers(events, group, lost, lost_group))
 
-        check.early = find_early(lane, to)
-        if len(check.early.event):  # FIFO is the same check, with a lane for each sender
+        check.early = find_early(group, to)
+        if len(check.early.event):  # FIFO is the same check, with an ordering group for each sender
             n = len(execution.processes)
             check.early_fifo = find_early(
-                lane * n + sender[execution.message[events]], to.astype(np.int64) * n + sender[lost]
+                group * n + sender[execution.message[events]], to.astype(np.int64) * n + sender[lost]
             )
         check.not_compared["failed"] = len(failures)
         check.skipped = join_pairs(
@@ -366,7 +367,9 @@ class Handlers:
             self._find_overtakers(events, execution.process[events], *self._find_only_received()),
         )
         if self.has_ends:
-            found = self.build_pairs(events, self._lanes(events, lane).find_latest(np.nan_to_num(self.end[events]))[0])
+            found = self.build_pairs(
+                events, self._groups(events, group).find_latest(np.nan_to_num(self.end[events]))[0]
+            )
             # Handlers that start in order may still overlap, and end in the wrong order.
             overlaps = found.select(self._overlap(found.other, found.event))
             check.not_compared["overlaps"] = len(overlaps.event)
@@ -389,20 +392,22 @@ class Handlers:
         """Check that each consumer handles the messages of each key in causal order, and one at a time."""
         execution, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
         events, failures = self.split_failures(chosen[has_key])
-        lane = self._key_lane(self.consumer[events], execution.message[events])
-        check = self._compare(events, lane)
+        group = self._key_group(self.consumer[events], execution.message[events])
+        check = self._compare(events, group)
         # To overtake a message that fails for good is a violation. But only spans show a failure with certainty:
         # elsewhere, a status may be that of the business object, such as a failed payment.
         nothing = failures[:0]
-        certain_failures, doubtful_failures = (failures, nothing) if self.has_spans else (nothing, failures)
-        missing, missing_lane = self._find_missing(events, certain_failures)
-        check.early = join_pairs(check.early, self._find_overtakers(events, lane, missing, missing_lane))
+        certain_failures, possible_failures = (failures, nothing) if self.has_spans else (nothing, failures)
+        missing, missing_group = self._find_missing(events, certain_failures)
+        check.early = join_pairs(check.early, self._find_overtakers(events, group, missing, missing_group))
         if len(check.early.event):
-            check.early_fifo = self._find_early_by_sender(check.early, events, lane, missing, missing_lane)
-        doubtful = execution.message[doubtful_failures]
+            check.early_fifo = self._find_early_by_sender(check.early, events, group, missing, missing_group)
+        possibly_failed = execution.message[possible_failures]
         check.skipped = join_pairs(
-            self._find_overtakers(events, lane, *self._find_unhandled(chosen)),
-            self._find_overtakers(events, lane, doubtful, self._key_lane(self.consumer[doubtful_failures], doubtful)),
+            self._find_overtakers(events, group, *self._find_unhandled(chosen)),
+            self._find_overtakers(
+                events, group, possibly_failed, self._key_group(self.consumer[possible_failures], possibly_failed)
+            ),
         )
         check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures)}
         # If each message has one handler and the log names no consumers, the processes may be unrecognised replicas.
@@ -410,12 +415,12 @@ class Handlers:
             not (self.names_consumers or execution.known.any())
             and np.bincount(execution.message[events]).max(initial=0) == 1
         ):
-            everywhere = self._lanes(events, self.key[execution.message[events]]).count_pairs()
+            everywhere = self._groups(events, self.key[execution.message[events]]).count_pairs()
             check.not_compared["processes"] = everywhere - check.pairs
         return check
 
     def _find_missing(self, events: Array, failures: Array) -> tuple[Array, Array]:
-        """Return the messages that a consumer of `events` certainly lacks (failed or undelivered), and their lanes."""
+        """Return the messages that a consumer of `events` certainly lacks (failed or undelivered), and their groups."""
         execution = self.execution
         consumer_of = np.full(len(execution.processes), -1)
         consumer_of[execution.process[events]] = self.consumer[events]
@@ -423,26 +428,26 @@ class Handlers:
         matters = (self.key[lost] >= 0) & (consumer_of[to] >= 0)
         messages = np.concatenate([execution.message[failures], lost[matters]])
         consumers = np.concatenate([self.consumer[failures], consumer_of[to[matters]]])
-        return messages, self._key_lane(consumers, messages)
+        return messages, self._key_group(consumers, messages)
 
     def _find_early_by_sender(
-        self, early: Pairs, events: Array, lane: Array, missing: Array, missing_lane: Array
+        self, early: Pairs, events: Array, group: Array, missing: Array, missing_group: Array
     ) -> Pairs:
-        """Return the `early` deliveries that also violate FIFO: check their lanes again, split by sender."""
+        """Return the `early` deliveries that also violate FIFO: check their ordering groups again, split by sender."""
         n, sender = len(self.execution.processes), self.sender
-        is_affected = np.isin(lane, lane[np.isin(events, early.event)])
+        is_affected = np.isin(group, group[np.isin(events, early.event)])
         events = events[is_affected]
-        lane = lane[is_affected] * n + sender[self.execution.message[events]]
-        overtakers = self._find_overtakers(events, lane, missing, missing_lane * n + sender[missing])
-        found = join_pairs(self._compare(events, lane).early, overtakers)
+        group = group[is_affected] * n + sender[self.execution.message[events]]
+        overtakers = self._find_overtakers(events, group, missing, missing_group * n + sender[missing])
+        found = join_pairs(self._compare(events, group).early, overtakers)
         return found.select(np.isin(found.event, early.event))
 
-    def _key_lane(self, consumer: Array, message: Array) -> Array:
-        """Return one lane number for each combination of a consumer and the key of a message."""
+    def _key_group(self, consumer: Array, message: Array) -> Array:
+        """Return one ordering group number for each combination of a consumer and the key of a message."""
         return consumer.astype(np.int64) * len(self.keys) + self.key[message]  # type: ignore[no-any-return]
 
     def _find_unhandled(self, chosen: Array) -> tuple[Array, Array]:
-        """Return the messages without destinations that a consumer of their topic never tries, and their lanes."""
+        """Return the messages without destinations that a consumer of their topic never tries, and their groups."""
         execution, send = self.execution, self.paired.send
         # The candidates are sent with a key, and without named destinations.
         is_open = (send >= 0) & (self.key >= 0) & (execution.known[send] == 0) & (self.order.rank[send] >= 0)
@@ -451,7 +456,7 @@ class Handlers:
             is_open &= ~is_handled
         else:  # the log does not say who the replicas are, so another handler of the topic may be one
             is_open &= ~is_handled | (self.topic >= 0)
-        candidates, messages, lanes = np.flatnonzero(is_open), [Pairs().message], [Pairs().message]
+        candidates, messages, groups = np.flatnonzero(is_open), [Pairs().message], [Pairs().message]
         if not len(candidates):
             return candidates, candidates
         for consumer in np.unique(self.consumer[chosen]):
@@ -459,49 +464,49 @@ class Handlers:
             found = candidates[np.isin(self.topic[candidates], self.topic[own]) & ~np.isin(candidates, own)]
             found = found[np.isin(self.key[found], self.key[own])]
             messages.append(found)
-            lanes.append(self._key_lane(np.full(len(found), consumer), found))
-        return np.concatenate(messages), np.concatenate(lanes)
+            groups.append(self._key_group(np.full(len(found), consumer), found))
+        return np.concatenate(messages), np.concatenate(groups)
 
-    def _compare(self, events: Array, lane: Array) -> OrderCheck:
-        """Compare the handlers in each lane. In the lanes that Spark has found in order, only count the pairs."""
-        lane = np.unique(lane, return_inverse=True)[1]
+    def _compare(self, events: Array, group: Array) -> OrderCheck:
+        """Compare the handlers in each group. In the groups that Spark has found in order, only count the pairs."""
+        group = np.unique(group, return_inverse=True)[1]
         if self.ordered_run is None:
-            return self._compare_handlers(events, lane)
+            return self._compare_handlers(events, group)
         process, ordered_run = self.execution.process[events], self.ordered_run[events]
-        is_shared = _has_several_values(lane, process)
-        is_in_order = (ordered_run != NO_ORDERED_RUN) & ~_has_several_values(lane, ordered_run)
+        is_shared = _has_several_values(group, process)
+        is_in_order = (ordered_run != NO_ORDERED_RUN) & ~_has_several_values(group, ordered_run)
         if self.skew:  # an ordered run may have gaps that are too short to decide between replicas
             is_in_order &= ~is_shared
-        check = self._compare_handlers(events[~is_in_order], lane[~is_in_order])
+        check = self._compare_handlers(events[~is_in_order], group[~is_in_order])
         if is_shared.any():  # `_compare_replicas` sorts all races, and the report takes the first as its example
             check.races = join_pairs(check.races)
         # With the processes as owners, a predecessor is returned only if another replica handled it.
-        events, lane, process = events[is_in_order], lane[is_in_order], process[is_in_order]
-        at_other_replica, pairs = self._lanes(events, lane).find_latest(np.zeros(len(events)), process)
+        events, group, process = events[is_in_order], group[is_in_order], process[is_in_order]
+        at_other_replica, pairs = self._groups(events, group).find_latest(np.zeros(len(events)), process)
         check.pairs += pairs
         check.uses_clocks |= bool((at_other_replica >= 0).any())
         return check
 
-    def _compare_handlers(self, events: Array, lane: Array) -> OrderCheck:
-        """Compare by position within a process, and by the clocks between processes. Lanes are numbered from 0."""
+    def _compare_handlers(self, events: Array, group: Array) -> OrderCheck:
+        """Compare by position within a process, and by the clocks between processes. Groups are numbered from 0."""
         process = self.execution.process[events]
-        is_shared = _has_several_values(lane, process)
-        local_lane = combine(lane, process) if is_shared.any() else lane
-        latest, pairs = self._lanes(events, local_lane).find_latest(self.position[events])
+        is_shared = _has_several_values(group, process)
+        local_group = combine(group, process) if is_shared.any() else group
+        latest, pairs = self._groups(events, local_group).find_latest(self.position[events])
         found = self.build_pairs(events, latest)
         found = found.select(self.position[found.other] > self.position[found.event])
         check = OrderCheck(pairs, early=found.select(~self._overlap(found.event, found.other)))  # else it is a race
         if self.has_ends:
-            found = self._find_running(events, local_lane)
+            found = self._find_running(events, local_group)
             check.races = found.select(self._overlap(found.other, found.event))
-        self._record_omissions(check, events, local_lane)
+        self._record_omissions(check, events, local_group)
         if is_shared.any():
-            self._compare_replicas(check, events[is_shared], lane[is_shared])
-            check.pairs -= self._lanes(events[is_shared], local_lane[is_shared]).count_pairs()  # counted twice
+            self._compare_replicas(check, events[is_shared], group[is_shared])
+            check.pairs -= self._groups(events[is_shared], local_group[is_shared]).count_pairs()  # counted twice
         return check
 
-    def _compare_replicas(self, check: OrderCheck, events: Array, lane: Array) -> None:
-        """Add the findings on the lanes that have several processes, and all their ordered pairs.
+    def _compare_replicas(self, check: OrderCheck, events: Array, group: Array) -> None:
+        """Add the findings on the ordering groups that have several processes, and all their ordered pairs.
 
         Each handler is compared with the handlers of its causal predecessors at other replicas, by clocks that may
         differ by `skew`:
@@ -514,21 +519,21 @@ class Handlers:
         `found` and `last` have one row for each handler with such a predecessor, in the same order.
         """
         start, end, skew, process = self.start, self.end, self.skew, self.execution.process
-        lanes = self._lanes(events, lane)
+        groups = self._groups(events, group)
         # A handler is early if its predecessor at another replica that starts last does so after its own end.
-        latest, pairs = lanes.find_latest(np.nan_to_num(start[events], nan=-np.inf), process[events])
+        latest, pairs = groups.find_latest(np.nan_to_num(start[events], nan=-np.inf), process[events])
         found = self.build_pairs(events, latest)
         gap = start[found.other] - end[found.event]
         is_early = (gap > skew) | ((gap == skew) & (end[found.event] > start[found.event]))
         check.early = join_pairs(check.early, found.select(is_early))
         check.pairs, check.uses_clocks = check.pairs + pairs, bool(len(found.event))
         # It is in order if it starts after the end of the predecessor that ends last. All else is a race or unclear.
-        last = self.build_pairs(events, lanes.find_latest(np.nan_to_num(end[events], nan=np.inf), process[events])[0])
+        last = self.build_pairs(events, groups.find_latest(np.nan_to_num(end[events], nan=np.inf), process[events])[0])
         is_after = (start[last.event] - end[last.other] >= skew) & (start[found.event] > start[found.other])
         unclear = last.select(~is_after)
         if self.has_ends:
             # Handlers of one key must not overlap, even if their messages are not causally ordered.
-            running = join_pairs(self._find_running(events, lane))
+            running = join_pairs(self._find_running(events, group))
             running = running.select(process[running.event] != process[running.other])
             for some in (running, unclear):
                 overlap = np.minimum(end[some.other] - start[some.event], end[some.event] - start[some.other])
@@ -537,25 +542,25 @@ class Handlers:
         decided = np.concatenate([check.early.event, check.races.event, check.races.other])
         check.undecided = unclear.select(~np.isin(unclear.event, decided))
 
-    def _find_running(self, events: Array, lane: Array) -> Pairs:
-        """Pair each handler with the one that ends last among those of its lane that start before it."""
-        order = np.lexsort((self.position[events], self.start[events], lane))
-        events, lane = events[order], lane[order]
-        # Ranks by (lane, end) grow from lane to lane, so one running maximum serves all lanes.
-        by_end = np.lexsort((np.nan_to_num(self.end[events]), lane))
+    def _find_running(self, events: Array, group: Array) -> Pairs:
+        """Pair each handler with the one that ends last among those of its ordering group that start before it."""
+        order = np.lexsort((self.position[events], self.start[events], group))
+        events, group = events[order], group[order]
+        # Ranks by (ordering group, end) grow from group to group, so one running maximum serves all groups.
+        by_end = np.lexsort((np.nan_to_num(self.end[events]), group))
         rank = np.empty(len(events), np.int64)
         rank[by_end] = np.arange(len(events))
         latest = np.roll(by_end[np.maximum.accumulate(rank)], 1)
-        return self.build_pairs(events, np.where(np.diff(lane, prepend=-1) == 0, latest, -1))
+        return self.build_pairs(events, np.where(np.diff(group, prepend=-1) == 0, latest, -1))
 
 
-def _has_several_values(lane: Array, values: Array) -> Array:
-    """Return for each entry whether the entries of its lane differ in `values`, such as their processes."""
-    some_value = np.zeros(lane.max(initial=0) + 1, np.int64)
-    some_value[lane] = values
+def _has_several_values(group: Array, values: Array) -> Array:
+    """Return for each entry whether the entries of its ordering group differ in `values`, such as their processes."""
+    some_value = np.zeros(group.max(initial=0) + 1, np.int64)
+    some_value[group] = values
     is_mixed = np.zeros(len(some_value), bool)
-    is_mixed[lane[some_value[lane] != values]] = True
-    return is_mixed[lane]
+    is_mixed[group[some_value[group] != values]] = True
+    return is_mixed[group]
 
 
 def _is_one_file(execution: Execution) -> bool:

@@ -1,13 +1,13 @@
-"""Compare the deliveries of causally ordered messages within *lanes*, such as those of one key at one consumer.
+"""Compare the deliveries of causally ordered messages within *groups*, such as those of one key at one consumer.
 
-Causality flows through all messages, whatever their lanes. For one sender at a time, a pass over the events finds how
-many of its sends precede each message; a merge within each lane then finds each message's predecessors from that
-sender. So time is (senders x events), and neither time nor memory depends on the number of lanes.
+Causality flows through all messages, whatever their groups. For one sender at a time, a pass over the events finds how
+many of its sends precede each message; a merge within each group then finds each message's predecessors from that
+sender. So time is (senders x events), and neither time nor memory depends on the number of groups.
 
-A *lane* is a set of deliveries that must be in causal order among themselves. Example: p sends a, b and c, and only a
-and c have the key 17. The lane of that key has one *ordered pair*, (a, c), and a is the *predecessor* of c. If `value`
-is the position of each delivery, `Lanes.find_latest` gives c its predecessor that is delivered last, and the caller
-reports c as early if that position is greater than its own.
+An *ordering group* is a set of deliveries that must be in causal order among themselves. Example: p sends a, b and c,
+and only a and c have the key 17. The group of that key has one *ordered pair*, (a, c), and a is the *predecessor* of c.
+If `value` is the position of each delivery, `OrderingGroups.find_latest` gives c its predecessor that is delivered
+last, and the caller reports c as early if that position is greater than its own.
 """
 
 from __future__ import annotations
@@ -47,16 +47,16 @@ def combine(first: Array, second: Array) -> Array:
 
 
 class _Runs(NamedTuple):
-    """The *runs*, sorted by sender. A run is the range of the sorted entries that have one lane and one sender."""
+    """The *runs*, sorted by sender. A run is the range of the sorted entries that have one group and one sender."""
 
     begin: Int64s
     end: Int64s
-    lane_begin: Int64s  # the range of all entries of the run's lane
-    lane_end: Int64s
+    group_begin: Int64s  # the range of all entries of the run's ordering group
+    group_end: Int64s
 
 
 class _Entries(NamedTuple):
-    """The entries of all lanes, sorted by lane, sender and number."""
+    """The entries of all ordering groups, sorted by group, sender and number."""
 
     message: Int32s
     sender: Int32s
@@ -65,20 +65,20 @@ class _Entries(NamedTuple):
     owner: Int32s
 
 
-class Lanes:
-    """Entries that each have a message and a lane number. An entry's *predecessors* are the entries of its lane whose
+class OrderingGroups:
+    """Entries that each have a message and a group number. An entry's *predecessors* are the entries of its group whose
     messages were sent in the causal past of its own."""
 
-    def __init__(self, flow: CausalFlow, message: Array, lane: Array) -> None:
+    def __init__(self, flow: CausalFlow, message: Array, group: Array) -> None:
         self.flow, self.size = flow, len(message)
-        # An entry that is alone in its lane has no predecessor, and is nobody's.
-        entries = np.flatnonzero(np.bincount(lane)[lane] > 1) if len(lane) else np.zeros(0, np.int64)
-        # Two sorts by a single integer key are faster than one `np.lexsort` by lane, sender and number.
+        # An entry that is alone in its ordering group has no predecessor, and is nobody's.
+        entries = np.flatnonzero(np.bincount(group)[group] > 1) if len(group) else np.zeros(0, np.int64)
+        # Two sorts by a single integer key are faster than one `np.lexsort` by ordering group, sender and number.
         sends = flow.sender[message[entries]].astype(np.int64) << 32 | flow.number[message[entries]]
         entries = entries[np.argsort(sends, kind="stable")]
-        self.entries = entries[np.argsort(lane[entries].astype(np.int64) * len(entries) + np.arange(len(entries)))]
+        self.entries = entries[np.argsort(group[entries].astype(np.int64) * len(entries) + np.arange(len(entries)))]
         self.message = message[self.entries].astype(np.int32)
-        self.runs = _find_runs(lane[self.entries], flow.sender[self.message])
+        self.runs = _find_runs(group[self.entries], flow.sender[self.message])
 
     def find_latest(self, value: Array, owner: Array | None = None) -> tuple[Array, int]:
         """Return each entry's predecessor with the greatest `value` (-1: none), and the number of ordered pairs.
@@ -108,16 +108,16 @@ class Lanes:
         return self.find_latest(np.zeros(self.size, np.int8))[1]
 
 
-def _find_runs(lane: Array, sender: Array) -> _Runs:
-    """Return the runs, given the lane and the sender of each sorted entry."""
-    is_new_lane = np.diff(lane, prepend=-1) != 0
-    is_new_run = is_new_lane | (np.diff(sender, prepend=-1) != 0)
-    lane_bounds = np.append(np.flatnonzero(is_new_lane), len(lane))
-    run_bounds = np.append(np.flatnonzero(is_new_run), len(lane))
+def _find_runs(group: Array, sender: Array) -> _Runs:
+    """Return the runs, given the ordering group and the sender of each sorted entry."""
+    is_new_group = np.diff(group, prepend=-1) != 0
+    is_new_run = is_new_group | (np.diff(sender, prepend=-1) != 0)
+    group_bounds = np.append(np.flatnonzero(is_new_group), len(group))
+    run_bounds = np.append(np.flatnonzero(is_new_run), len(group))
     by_sender = np.argsort(sender[run_bounds[:-1]], kind="stable")
     begin, end = run_bounds[by_sender], run_bounds[by_sender + 1]
-    lane_index = np.searchsorted(lane_bounds, begin, "right") - 1
-    return _Runs(begin, end, lane_bounds[lane_index], lane_bounds[lane_index + 1])
+    group_index = np.searchsorted(group_bounds, begin, "right") - 1
+    return _Runs(begin, end, group_bounds[group_index], group_bounds[group_index + 1])
 
 
 @kernel
@@ -149,7 +149,7 @@ def _spread_sends(flow: CausalFlow, sender: int, known_at_process: Int32s, known
 
 @kernel
 def _merge_run(runs: _Runs, run: int, entries: _Entries, known_at_send: Int32s, latest: Int32s) -> int:
-    """Improve `latest` for all entries i of a lane by their predecessors j in one run; return the number of pairs.
+    """Improve `latest` for all entries i of a group by their predecessors j in one run; return the number of pairs.
 
     The predecessors are a prefix of the run, which only grows while i goes through the entries of one sender. In that
     prefix, `best` has the greatest value, and `second` the greatest among those with another owner than `best`.
@@ -157,8 +157,8 @@ def _merge_run(runs: _Runs, run: int, entries: _Entries, known_at_send: Int32s, 
     value, owner = entries.value, entries.owner
     pairs = 0
     j, best, second = runs.begin[run], -1, -1
-    for i in range(runs.lane_begin[run], runs.lane_end[run]):
-        if i > runs.lane_begin[run] and entries.sender[i] != entries.sender[i - 1]:
+    for i in range(runs.group_begin[run], runs.group_end[run]):
+        if i > runs.group_begin[run] and entries.sender[i] != entries.sender[i - 1]:
             j, best, second = runs.begin[run], -1, -1
         while j < runs.end[run] and entries.number[j] <= known_at_send[entries.message[i]]:
             if best < 0 or value[j] > value[best]:

@@ -49,8 +49,8 @@ def _check_keys(events: DataFrame) -> DataFrame:
     key = F.coalesce("key_of_send", "key")
     # Each handler gets the longest time that any reading of its span allows.
     start, end = F.least("time", "earliest_time"), F.greatest("time", "earliest_time", "end", "latest_end")
-    lane = Window.partitionBy("execution", key, *_guess_consumer()).orderBy(start, "message")
-    earlier = lane.rowsBetween(Window.unboundedPreceding, -1)
+    group = Window.partitionBy("execution", key, *_guess_consumer()).orderBy(start, "message")
+    earlier = group.rowsBetween(Window.unboundedPreceding, -1)
 
     def exceeds(own: Column, others: Column) -> Column:
         return own.isNotNull() & F.coalesce(own > F.max(others).over(earlier), F.lit(True))

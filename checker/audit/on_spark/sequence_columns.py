@@ -63,7 +63,7 @@ class PlainRows(NamedTuple):
     events: pa.Table
 
     def select_records(self, rules: SequenceRules) -> Records:
-        """Return the rows that are records under these rules, with their lanes."""
+        """Return the rows that are records under these rules, with their ordering groups."""
         return _select_records(self.frame, self.combinations, self.events, rules)
 
 
@@ -264,7 +264,7 @@ def _survey(
 
 
 def _select_records(rows: DataFrame, combinations: pa.Table, events: pa.Table, rules: SequenceRules) -> Records:
-    """Decide which combinations are records and in which lanes, and return their rows."""
+    """Decide which combinations are records and in which ordering groups, and return their rows."""
     from pyspark.sql import functions as F
 
     delivering, left_out = list_delivering_processes(events), Counter[str]()

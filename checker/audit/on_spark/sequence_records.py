@@ -57,7 +57,7 @@ def select_parsed_records(context: Context, events: DataFrame, rules: SequenceRu
     totals = collect_rows(rows.groupBy("left_out").agg(F.sum(F.coalesce("count", F.lit(1))).alias("count")))
     left_out = Counter({row["left_out"]: row["count"] for row in totals})
     compared = left_out.pop(None, 0)
-    lanes = rows.where("left_out IS NULL").agg(
+    groups = rows.where("left_out IS NULL").agg(
         (F.min("file") < F.max("file")).alias("has_files"),
         (F.count_distinct("consumer", "replica") > F.count_distinct("consumer")).alias("has_replicas"),
         (F.count_distinct("consumer", "replica") > F.count_distinct("replica")).alias("shares_replicas"),
@@ -67,7 +67,7 @@ def select_parsed_records(context: Context, events: DataFrame, rules: SequenceRu
     usable = rows.where("position IS NOT NULL").withColumn("number", F.col("number").cast("decimal(38, 0)"))
     has_numbers = not rules.gaps or is_empty(usable.where("number IS NULL"))
     frame, place = usable.drop("left_out", "count"), ("file", "line", "serial")
-    return Records(frame, compared, left_out, **collect_rows(lanes)[0], has_numbers=has_numbers, place=place)
+    return Records(frame, compared, left_out, **collect_rows(groups)[0], has_numbers=has_numbers, place=place)
 
 
 def _add_positions(records: pa.Table) -> pa.Table:

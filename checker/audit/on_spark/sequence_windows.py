@@ -1,8 +1,8 @@
 """Check --sequence with window functions, without Python on the executors. `sequences.rules` defines the terms.
 
-One window over all records finds the *suspects*: those not above the highest earlier position of their lane. Only for
+One window over all records finds the *suspects*: those not above the highest earlier position of their group. Only for
 these does a join look up the first records of their own position and of that highest one, which tell a repeat from a
-regression. Spark sorts a lane on disk if need be, so a very frequent key costs time but no memory.
+regression. Spark sorts a group on disk if need be, so a very frequent key costs time but no memory.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ RECORDS_PER_SORT = 500_000
 partitions, beyond 200 of which Spark takes a slower way to write a shuffle."""
 MAX_PARTITIONS = 10_000
 SMALL_SHARE = 0.25
-"""Up to this share of all lanes, it pays to keep the lanes with suspects apart instead of reading the logs again."""
+"""Up to this share of all groups, it pays to keep the groups with suspects apart instead of reading the logs again."""
 
 
 class Records(NamedTuple):
@@ -54,7 +54,7 @@ class Records(NamedTuple):
     has_streams: bool
     has_consumers: bool
     shares_replicas: bool
-    """Whether a replica belongs to several consumers, so that its lanes are not within theirs."""
+    """Whether a replica belongs to several consumers, so that its ordering groups are not within theirs."""
     has_numbers: bool
     """Whether every position is a whole number."""
     labels: Sequence[str | None] = ()
@@ -80,7 +80,9 @@ def check_records(records: Records, rules: SequenceRules, caches: Caches) -> Seq
     comparisons = rules.list_comparisons(
         records.has_files, records.has_replicas, records.has_streams, records.has_consumers
     )
-    if not (records.has_replicas or records.shares_replicas):  # then both form the same lanes, and share a window
+    if not (
+        records.has_replicas or records.shares_replicas
+    ):  # then both form the same ordering groups, and share a window
         comparisons = [one._replace(columns=_name_consumers(one.columns)) for one in comparisons]
     findings = checker.compare(counts, compared, comparisons, rules)
     if rules.gaps:
@@ -99,17 +101,17 @@ def _unite(frames: Sequence[DataFrame]) -> DataFrame:
 
 
 class _Suspects(NamedTuple):
-    """The suspects of some lanes, each with the `highest` position before it, and how many there are."""
+    """The suspects of some ordering groups, each with the `highest` position before it, and how many there are."""
 
     frame: DataFrame
     suspects: int
-    lanes: int
+    groups: int
     has_falling_times: bool
     has_equal_times: bool
 
 
 class _Checker(NamedTuple):
-    """The steps of the check. `order` has the columns by which a lane's records are sorted."""
+    """The steps of the check. `order` has the columns by which an ordering group's records are sorted."""
 
     order: list[str]
     place: Sequence[str]
@@ -120,22 +122,22 @@ class _Checker(NamedTuple):
     def compare(
         self, counts: SequenceCounts, records: DataFrame, comparisons: list[Comparison], rules: SequenceRules
     ) -> list[DataFrame]:
-        """Count the lanes and pairs. Return a DataFrame with each record's first finding, if there may be one."""
+        """Count the groups and pairs. Return a DataFrame with each record's first finding, if there may be one."""
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 
-        main = self.find_suspects(records, rules.lane_columns, counts.records)
-        counts.lanes, counts.pairs = main.lanes, counts.records - main.lanes
+        main = self.find_suspects(records, rules.group_columns, counts.records)
+        counts.lanes, counts.pairs = main.groups, counts.records - main.groups
         counts.has_contrary_times, counts.has_equal_times = main.has_falling_times, main.has_equal_times
         found = []
         if main.suspects:
-            # Narrower lanes can have suspects only within the main lanes that have some.
+            # Narrower ordering groups can have suspects only within the main groups that have some.
             affected, size = records, counts.records
-            if len(comparisons) > 1 and main.suspects <= SMALL_SHARE * main.lanes:
-                size = size * main.suspects // main.lanes
-                lanes = main.frame.select(*rules.lane_columns)
-                affected = self.caches.keep(join_on(records, lanes, rules.lane_columns, "left_semi"))
-            explained = self.caches.keep(self.explain(affected, main.frame, rules.lane_columns))
+            if len(comparisons) > 1 and main.suspects <= SMALL_SHARE * main.groups:
+                size = size * main.suspects // main.groups
+                groups = main.frame.select(*rules.group_columns)
+                affected = self.caches.keep(join_on(records, groups, rules.group_columns, "left_semi"))
+            explained = self.caches.keep(self.explain(affected, main.frame, rules.group_columns))
             [totals] = collect_rows(
                 explained.agg(F.count_if("is_known"), F.count_if("is_repeat")).toDF("known", "same")
             )
@@ -143,7 +145,7 @@ class _Checker(NamedTuple):
         for priority, comparison in enumerate(comparisons):
             columns = comparison.columns
             is_within_consumer = "consumer" in columns or ("replica" in columns and not self.shares_replicas)
-            if not ("stream" in columns and is_within_consumer):  # its lanes are wider
+            if not ("stream" in columns and is_within_consumer):  # its ordering groups are wider
                 wider = self.find_suspects(records, columns, counts.records)
                 counts.has_contrary_times |= wider.has_falling_times
                 if not wider.suspects:
@@ -151,7 +153,7 @@ class _Checker(NamedTuple):
                 own = self.explain(records, wider.frame, columns)
             elif not main.suspects:
                 continue
-            elif columns == rules.lane_columns:
+            elif columns == rules.group_columns:
                 own = explained
             else:
                 own = self.explain(affected, self.find_suspects(affected, columns, size).frame, columns)
@@ -161,15 +163,15 @@ class _Checker(NamedTuple):
             found = [_unite(found).withColumn("rank", rank).where("rank = 1").drop("rank")]
         return [frame.drop("priority") for frame in found]
 
-    def find_suspects(self, records: DataFrame, lane: Sequence[str], size: int) -> _Suspects:
-        """Run the window over about `size` records. Count the lanes by their first records, in the same pass."""
+    def find_suspects(self, records: DataFrame, group: Sequence[str], size: int) -> _Suspects:
+        """Run the window over about `size` records. Count the groups by their first records, in the same pass."""
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 
         partitions = min(size // RECORDS_PER_SORT + 1, MAX_PARTITIONS)
-        # Spark sorts quickly only where the first 8 bytes of the first column differ, so a hash of the lane goes first.
-        hashed = records.repartition(partitions, F.hash(*lane)).withColumn("hash", F.hash(*lane))
-        earlier = Window.partitionBy("hash", *lane).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
+        # Spark sorts quickly only where the first 8 bytes of the first column differ, so the group's hash goes first.
+        hashed = records.repartition(partitions, F.hash(*group)).withColumn("hash", F.hash(*group))
+        earlier = Window.partitionBy("hash", *group).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
         falls = F.col("time") < F.max("time").over(earlier) if self.rules.watches_times else F.lit(False)
         is_tied = F.lit(False)
         if not self.rules.has_row_order:
@@ -178,34 +180,34 @@ class _Checker(NamedTuple):
         marked = hashed.withColumns({"highest": F.max("position").over(earlier), "falls": falls, "is_tied": is_tied})
         is_first, is_suspect = F.col("highest").isNull(), F.col("position") <= F.col("highest")
         # Each suspect forms a group of its own, and the other records that count fall into the one group null.
-        suspect = F.when(is_suspect, F.struct(*dict.fromkeys([*lane, *self.place]), "position", "highest")).alias(
+        suspect = F.when(is_suspect, F.struct(*dict.fromkeys([*group, *self.place]), "position", "highest")).alias(
             "suspect"
         )
-        groups = marked.where(is_first | is_suspect | F.col("falls") | F.col("is_tied")).groupBy(suspect)
+        marked_groups = marked.where(is_first | is_suspect | F.col("falls") | F.col("is_tied")).groupBy(suspect)
         flags = [F.bool_or(name).alias(name) for name in ("falls", "is_tied")]
-        kept = self.caches.keep(groups.agg(F.count_if(is_first).alias("lanes"), *flags))
-        totals = kept.agg(F.count("suspect"), F.sum("lanes"), *flags)
-        [row] = collect_rows(totals.toDF("suspects", "lanes", "falls", "is_tied"))
+        kept = self.caches.keep(marked_groups.agg(F.count_if(is_first).alias("groups"), *flags))
+        totals = kept.agg(F.count("suspect"), F.sum("groups"), *flags)
+        [row] = collect_rows(totals.toDF("suspects", "groups", "falls", "is_tied"))
         suspects = kept.where("suspect IS NOT NULL").select("suspect.*")
-        return _Suspects(suspects, row["suspects"], row["lanes"] or 0, bool(row["falls"]), bool(row["is_tied"]))
+        return _Suspects(suspects, row["suspects"], row["groups"] or 0, bool(row["falls"]), bool(row["is_tied"]))
 
-    def explain(self, records: DataFrame, suspects: DataFrame, lane: Sequence[str]) -> DataFrame:
+    def explain(self, records: DataFrame, suspects: DataFrame, group: Sequence[str]) -> DataFrame:
         """Return the suspects with their `value`, whether their position `is_known`, `is_repeat`, `is_lower` than
         the highest, and the `other` record that shows their finding."""
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 
-        wanted = suspects.select(*lane, F.explode(F.array("position", "highest")).alias("position"))
-        columns = dict.fromkeys([*lane, "consumer", "stream", *self.order, "position", "value", "identity"])
-        # A join by the position alone is much quicker, and leaves few records for the one by the lane.
+        wanted = suspects.select(*group, F.explode(F.array("position", "highest")).alias("position"))
+        columns = dict.fromkeys([*group, "consumer", "stream", *self.order, "position", "value", "identity"])
+        # A join by the position alone is much quicker, and leaves few records for the one by the ordering group.
         relevant = records.select(*columns).join(wanted.select("position"), "position", "left_semi")
-        relevant = join_on(relevant, wanted, [*lane, "position"], "left_semi")
+        relevant = join_on(relevant, wanted, [*group, "position"], "left_semi")
         # These records include the highest before each suspect, so the same window gives the same suspects.
         firsts = {}
         for name, equal in (("first", ["position"]), ("same", ["position", "identity"])):
-            window = Window.partitionBy(*lane, *equal).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, 0)
+            window = Window.partitionBy(*group, *equal).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, 0)
             firsts[name] = F.first(F.struct("position", "value", *self.place)).over(window)
-        earlier = Window.partitionBy(*lane).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
+        earlier = Window.partitionBy(*group).orderBy(*self.order).rowsBetween(Window.unboundedPreceding, -1)
         marked = relevant.withColumns(firsts).withColumn("highest", F.max("first").over(earlier))
         is_known, is_repeat = (
             reduce(or_, (F.col(f"{first}.{name}") != F.col(name) for name in self.place)) for first in firsts
@@ -221,8 +223,8 @@ class _Checker(NamedTuple):
         from pyspark.sql import Window
         from pyspark.sql import functions as F
 
-        lane = Window.partitionBy(*rules.gap_columns).orderBy("number", *self.order)
-        missing = F.col("number").cast("decimal(38, 0)") - F.lag("number").over(lane) - 1
+        group = Window.partitionBy(*rules.gap_columns).orderBy("number", *self.order)
+        missing = F.col("number").cast("decimal(38, 0)") - F.lag("number").over(group) - 1
         gaps = self.caches.keep(records.withColumn("missing", missing).where("missing > 0"))
         counts.missing = int(collect_rows(gaps.agg(F.sum("missing").alias("sum")))[0]["sum"] or 0)
         # The record that shows a gap is the first, not the last, of the position before it.
@@ -235,8 +237,8 @@ class _Checker(NamedTuple):
         found = join_on(gaps, firsts, columns)
         if "key" not in rules.gap_columns:  # the key of the missing record is unknown
             found = found.withColumn("key", F.lit(None).cast(records.schema["key"].dataType))
-        doubt = F.lit(None).cast("string").alias("doubt")
-        return found.select(F.lit(GAP).alias("kind"), doubt, *_OWN, *self.place, *_describe_other(F.col("other")))
+        guess = F.lit(None).cast("string").alias("guess")
+        return found.select(F.lit(GAP).alias("kind"), guess, *_OWN, *self.place, *_describe_other(F.col("other")))
 
 
 _OWN = ("consumer", "stream", "key", "value")
@@ -248,14 +250,14 @@ def _describe_other(other: Column) -> list[Column]:
 
 
 def _name_findings(explained: DataFrame, comparison: Comparison, rules: SequenceRules) -> DataFrame:
-    """Return those of the explained suspects that are findings of a comparison, with their `kind` and `doubt`."""
+    """Return those of the explained suspects that are findings of a comparison, with their `kind` and `guess`."""
     from pyspark.sql import functions as F
 
     explained = explained.where("is_repeat OR is_lower").drop("is_known", "is_lower")
-    if not comparison.finds_repeats or (comparison.doubt and rules.allow_repeats):
+    if not comparison.finds_repeats or (comparison.guess and rules.allow_repeats):
         explained = explained.where("NOT is_repeat")
-    kind = F.lit(UNDECIDED) if comparison.doubt else F.when(F.col("is_repeat"), REPEAT).otherwise(REGRESSION)
-    return explained.withColumns({"kind": kind, "doubt": F.lit(comparison.doubt).cast("string")}).drop("is_repeat")
+    kind = F.lit(UNDECIDED) if comparison.guess else F.when(F.col("is_repeat"), REPEAT).otherwise(REGRESSION)
+    return explained.withColumns({"kind": kind, "guess": F.lit(comparison.guess).cast("string")}).drop("is_repeat")
 
 
 def _add_findings(
@@ -264,9 +266,9 @@ def _add_findings(
     """Collect the number of findings of each kind, and the first examples and keys."""
     from pyspark.sql import functions as F
 
-    for row in collect_rows(findings.groupBy("kind", "doubt").count()):
+    for row in collect_rows(findings.groupBy("kind", "guess").count()):
         counts.findings[row["kind"]] += row["count"]
-        counts.undecided_by.update({row["doubt"]} - {None})
+        counts.undecided_by.update({row["guess"]} - {None})
     findings = findings.withColumn("key", F.col("key").cast("string"))
     for kind in (kind for kind in (REGRESSION, REPEAT, UNDECIDED, GAP) if counts.findings[kind]):
         own = findings.where(F.col("kind") == kind)

@@ -6,7 +6,7 @@ the run, and no gap in what the audit saw.
 
 Example: with `--key id`, where every message has its own id, no two deliveries are compared. `find_cause` then returns
 "distinct-keys", and `Evidence.check` turns that into "incomplete" with the advice in `CAUSES`. `consumers` defines
-consumers and replicas, and `ordered_pairs` defines lanes.
+consumers and replicas, and `ordered_pairs` defines ordering groups.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import numpy as np
 from precede.checker.support.verdicts import CheckedVerdict, Verdict, require_evidence
 from ..execution import Array
 from ..handlers.handler_order import Handlers, OrderCheck
-from ..handlers.ordered_pairs import CausalFlow, Lanes, build_flow, combine
+from ..handlers.ordered_pairs import CausalFlow, OrderingGroups, build_flow, combine
 from ..tables import shorten
 
 MAX_EXCUSED_MESSAGES = 20
@@ -183,8 +183,8 @@ def _find_absence_cause(handlers: Handlers, check: OrderCheck, flow: CausalFlow,
     return "clocked-exchange" if has_clocks and is_small else "different-consumers"
 
 
-def _has_pairs(flow: CausalFlow, message: Array, lane: Array) -> bool:
-    return Lanes(flow, message, lane).count_pairs() > 0
+def _has_pairs(flow: CausalFlow, message: Array, group: Array) -> bool:
+    return OrderingGroups(flow, message, group).count_pairs() > 0
 
 
 def hides_pairs(cause: str | None) -> bool:

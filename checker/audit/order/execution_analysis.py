@@ -15,7 +15,7 @@ at each destination. A *copy* is a message on its way to one destination. `EVENT
   defines *attempts* and *races*.
 - Classify the execution, and find the simplest example of a violation.
 
-Whatever leaves the answer in doubt is reported as a *problem*, with a code from `PROBLEM_CODES`.
+Whatever leaves the answer open is reported as a *problem*, with a code from `PROBLEM_CODES`.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class Analysis:
     handlers: Handlers | None = None
     check: OrderCheck = field(default_factory=OrderCheck)  # its early deliveries are those of `early`, in that order
     key_check: OrderCheck | None = None  # without --key: what it would find with the log's likeliest key
-    doubted_keys: list[str] = field(default_factory=list)  # those with a finding in only some readings of the spans
+    uncertain_keys: list[str] = field(default_factory=list)  # those with a finding in only some readings of the spans
     why_no_pairs: str | None = None  # a code of `evidence.CAUSES`, if there are deliveries but nothing was compared
 
     @property
@@ -272,7 +272,7 @@ def _compare_span_readings(analysis: Analysis, table: pa.Table, rules: OrderRule
 
     def report(finder: Analysis, pairs: Pairs, text: str) -> None:
         assert finder.handlers is not None
-        analysis.doubted_keys += list_keys(finder.handlers, pairs) if rules.key else []
+        analysis.uncertain_keys += list_keys(finder.handlers, pairs) if rules.key else []
         if not analysis.is_violated:
             _report_pairs(analysis, finder.handlers, "two-readings", pairs, text)
 

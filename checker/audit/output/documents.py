@@ -119,7 +119,7 @@ class DocumentBuilder:
         kinds = {"early": check.early, "race": check.races, "undecided": check.undecided}
         keys = {kind: list_keys(handlers, pairs) for kind, pairs in kinds.items()}
         decided = {*keys["early"], *keys["race"]}
-        keys["undecided"] += [key for key in self.analysis.doubted_keys if key not in decided]
+        keys["undecided"] += [key for key in self.analysis.uncertain_keys if key not in decided]
         keys["undecided"] = list(dict.fromkeys(keys["undecided"]))
         within = None
         if by_likely_key:

@@ -1,6 +1,6 @@
 """The result of an audit (`AuditResult`), as JSON and as text. A *document* is one execution's JSON object.
 
-An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete. A *crown* is a cycle
+An *execution* is one recorded run of a system. A *crown* is a cycle
 of messages that rules out synchronous communication.
 
 This module only formats. `documents` builds the documents, and `support.formats.audit` describes their fields. A
@@ -194,7 +194,7 @@ def format_key_command(result: AuditOutcome) -> str:
     return printable(f"{result.command} --key {shlex.quote(result.key_field or '')}")
 
 
-def format_key_doubt(result: AuditOutcome) -> str | None:
+def format_key_reason(result: AuditOutcome) -> str | None:
     """Return why an audit without --key does not hold although each process is in order; None if there is no reason."""
     kind = next((kind for kind in KEY_FINDING_LABELS if result.totals[kind]), None)
     if kind is None:
@@ -211,7 +211,7 @@ def _format_share_within_key(result: AuditOutcome) -> str:
     return f"; {result.totals['early']:,} of {early} within one `{shorten(result.key_field)}`"
 
 
-def further_doubts(result: AuditOutcome) -> list[str]:
+def list_further_reasons(result: AuditOutcome) -> list[str]:
     """Return the reasons for incompleteness that the headline does not mention."""
     return result.doubts[1:] if result.exit_code == INCOMPLETE else result.doubts
 
@@ -239,8 +239,10 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     yield Text(format_headline(result), style=style)
     if trace := headline_trace(result):
         yield from (Text(), *draw_text(chart_of(trace)))
-    yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(result)[:MAX_SHOWN])
-    if result.key_field and (result.exit_code == VIOLATED or not format_key_doubt(result)):  # that has the command
+    yield from (
+        Text(printable(f"incomplete: {reason}"), style="yellow") for reason in list_further_reasons(result)[:MAX_SHOWN]
+    )
+    if result.key_field and (result.exit_code == VIOLATED or not format_key_reason(result)):  # that has the command
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
     if unread := result.unread:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""

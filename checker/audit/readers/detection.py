@@ -1,7 +1,7 @@
 """Detect the format of a log: choose the one that parses most of its first lines as events.
 
 A *record* is the dict of one line's fields. An *entry* is a line number with its record, or with a mark that the line
-was skipped. A *layout* maps field names to their meanings. A *doubt* is a reason why the audit is incomplete.
+was skipped. A *layout* maps field names to their meanings.
 
 `detect_format` first tests for formats with a sure sign, such as Parquet, spans or a JSON document. Any other log is
 parsed on trial in each line format (`_candidate_formats`). For example, `node=a op=send id=1` parses as logfmt, with a
@@ -63,7 +63,7 @@ JEPSEN_ADVICE = (
 
 @dataclass
 class ReadOptions:
-    """The user's options for reading logs. Skipped files are recorded in `notes` if harmless, else in `doubts`."""
+    """The options for reading logs. Skipped files go to `notes` if harmless, else to `doubts`."""
 
     parser: shiviz.Parser | None = None
     seconds: float = 60.0
@@ -72,6 +72,7 @@ class ReadOptions:
     """The name of the one execution that all logs form (--together), or None."""
     notes: list[str] = field(default_factory=list)
     doubts: list[str] = field(default_factory=list)
+    """The reasons for incomplete."""
     fields: Mapping[str, str] = field(default_factory=dict)
     words: Vocabulary = field(default_factory=Vocabulary)
     format: str | None = None

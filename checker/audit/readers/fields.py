@@ -5,7 +5,7 @@ A *meaning* is one of the audit's standard fields, such as process, kind or mess
 Example: the record `{"svc": "shop", "op": "publish", "msgId": 7}` gives process = svc, kind = op and message = msgId. A
 name only makes a field a candidate. Where several fit, the values decide: the kind must hold known verbs, and the
 message id should occur in both sends and receipts. `infer_layout` returns the choice as a `FieldLayout`; --field
-overrides it. A *record* is the dict of one line's fields, and a *doubt* is a reason why the audit is incomplete.
+overrides it. A *record* is the dict of one line's fields.
 """
 
 from __future__ import annotations
@@ -118,7 +118,7 @@ class FieldLayout:
     words: Vocabulary = field(default_factory=Vocabulary)
     examples: Mapping[str, Any] = field(default_factory=dict)
     ignored: Sequence[str] = ()
-    doubts: Sequence[str] = ()
+    incomplete_reasons: Sequence[str] = ()
     process: str | None = None
     is_wrapped: bool = False
     """Whether the events are inside a string field, as in Docker's logs."""
@@ -240,7 +240,7 @@ class _Sample:
     def layout(self) -> FieldLayout:
         """Assign fields to all meanings, and return the layout with the ignored fields and the warnings."""
         self._assign_all()
-        ignored, doubts = self._unassigned_fields(), self._doubts()
+        ignored, reasons = self._unassigned_fields(), self._list_incomplete_reasons()
         if self.fields["kind"] and self.fields["message"] and "clock" not in self.overrides:
             ignored += self.fields.pop("clock")  # message ids are more informative than clocks
         for meaning in ALWAYS_READ:
@@ -250,7 +250,7 @@ class _Sample:
         used = self._assigned_fields()
         ignored = [name for name in ignored if name not in (CONTAINER, TIMESTAMP, ENVELOPE)]
         ignored = [name for name in ignored if not any(other.startswith(f"{name}.") for other in used)]
-        layout = FieldLayout(self.fields, self.words, examples, ignored, doubts, is_wrapped=ENVELOPE in self.values)
+        layout = FieldLayout(self.fields, self.words, examples, ignored, reasons, is_wrapped=ENVELOPE in self.values)
         return replace(layout, has_other_output=self._has_other_output())
 
     def _assign_all(self) -> None:
@@ -415,15 +415,15 @@ class _Sample:
         may_be_topic = name != "destinations" and bool(named and self.fields["process"])
         return may_be_topic and named.isdisjoint(self._column("process").values())
 
-    def _doubts(self) -> list[str]:
+    def _list_incomplete_reasons(self) -> list[str]:
         """Return warnings about ignored or absent fields that may change the verdict."""
-        doubts = [
+        reasons = [
             f"the first records have no field `{shorten(name)}` (--field {meaning}={shorten(name)})"
             for meaning, name in self.overrides.items()
             if name and meaning != "key" and self.fields[meaning][0] not in self.values
         ]
         if self.fields["destinations"] or "destinations" in self.overrides:
-            return doubts
+            return reasons
         process = self._column("process")
         processes = set(process.values())
         for name in self._unassigned_fields():
@@ -431,11 +431,11 @@ class _Sample:
             named = self._processes_in(name, SEND)
             names_others = all(parse_process_list(v) != [process.get(row)] for row, v in sends.items())
             if named and named <= processes and names_others:
-                doubts.append(
+                reasons.append(
                     f"the field `{shorten(name)}` was ignored, but at sends it names other processes: give "
                     f"--field destinations={shorten(name)}, or --field destinations= if these are no destinations"
                 )
-        return doubts
+        return reasons
 
 
 class _SequenceSample(_Sample):

@@ -79,13 +79,13 @@ def _shorten_shared_acks(deliveries: _Deliveries) -> None:
     end[shared] = deliveries.time[shared]
 
 
-def _open_buffers(deliveries: _Deliveries, lane: Array, buffer: Array) -> None:
-    """Leave the end open for messages that may have waited in a buffer, if their lane has several buffers.
+def _open_buffers(deliveries: _Deliveries, group: Array, buffer: Array) -> None:
+    """Leave the end open for messages that may have waited in a buffer, if their ordering group has several buffers.
 
     One buffer keeps its order, but nothing shows how fast each of several was emptied.
     """
-    first = np.unique(combine(lane, buffer), return_index=True)[1]
-    has_several_buffers = np.bincount(lane[first])[lane] > 1
+    first = np.unique(combine(group, buffer), return_index=True)[1]
+    has_several_buffers = np.bincount(group[first])[group] > 1
     is_open = has_several_buffers & (deliveries.extent == Extent.HANDLER_OR_BUFFER)
     # At worst, the earliest message is done last.
     deliveries.latest_end[is_open] = 2 * np.fmax.reduce(deliveries.end) + 1 - deliveries.time[is_open]

@@ -1,9 +1,8 @@
 """Statistics on how much of each log the readers understood, and detection of files that form one execution.
 
-A *doubt* is a message that explains why the audit cannot conclude that causal order holds, and how to fix that.
-
 For example, if half of the lines of a log were skipped, "no violation" would mean little. `LogSurvey` counts the parsed
-lines (`EVENTS`, see `tables`) of each log into a `ReadStats`, whose `doubts` then make the verdict "incomplete".
+lines (`EVENTS`, see `tables`) of each log into a `ReadStats`, whose `incomplete_reasons` then make the verdict
+"incomplete".
 """
 
 from __future__ import annotations
@@ -117,7 +116,7 @@ class ReadStats:
         understood = form.lines_per_event * (self.events + self.broken - self.without_kind.count)
         return self.skipped.count + self.without_kind.count >= max(1, understood)
 
-    def doubts(self) -> Iterator[str]:
+    def list_incomplete_reasons(self) -> Iterator[str]:
         """Yield each reason why this log cannot support a verdict of "holds", with advice on how to fix it."""
         layout, name = self.log.form.layout, self.log.path.name
         if self.log.format == SPANS:
@@ -132,7 +131,7 @@ class ReadStats:
         if self.unknown:
             advice = "say what they mean with --send, --receive, --deliver or --other"
             yield f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; {advice}"
-        yield from (f"{name}: {doubt}" for doubt in layout.doubts)
+        yield from (f"{name}: {reason}" for reason in layout.incomplete_reasons)
 
     def as_json(self, file: str) -> dict[str, Any]:
         """Return this log's entry in the `logs` list of the precede-audit JSON format."""
@@ -237,8 +236,8 @@ def _path_patterns(path: LogPath | StoragePath, process: str) -> set[str]:
     return patterns | ({re.sub("[0-9a-f]{64}", "*", text)} - {text})  # Docker names a log by its container's id
 
 
-def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
-    """Yield a doubt if files that hold one process each were checked as separate executions."""
+def list_single_process_reasons(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
+    """Yield a reason for incomplete if files that hold one process each were checked as separate executions."""
     single = (s for s in all_stats if len(s.processes) == 1 and s.log.format != SPANS)
     lone_logs = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
     if lone_logs and len({stats.log.default for stats in all_stats}) > 1:
@@ -271,10 +270,10 @@ class LogSurvey:
                 raise UsageError(f"--key {shorten(key)}: no send or delivery has this field")
             raise unknown_field_error("key", key, (name for log in self.logs for name in log.form.layout.examples))
         self.joined = {} if self.options.together else join_per_process_logs(self.stats)
-        return frozenset(stats.log.number for stats in self.stats if any(stats.doubts()))
+        return frozenset(stats.log.number for stats in self.stats if any(stats.list_incomplete_reasons()))
 
-    def doubts(self) -> list[str]:
+    def list_incomplete_reasons(self) -> list[str]:
         """Return every reason why these logs cannot support a verdict of "holds", each with advice."""
         read = [stats for stats in self.stats if stats.log.path not in self.options.left_out]
-        own = [doubt for stats in read for doubt in stats.doubts()]
-        return [*own, *single_process_doubts(self.stats, self.joined), *self.options.doubts]
+        own = [reason for stats in read for reason in stats.list_incomplete_reasons()]
+        return [*own, *list_single_process_reasons(self.stats, self.joined), *self.options.doubts]

@@ -1,9 +1,9 @@
 """Find the log files that the user named, detect the format of each, and read all their events into one table.
 
-An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete.
+An *execution* is one recorded run of a system.
 
 `find_logs` turns paths into `Log` objects, and `read_all` reads them into `tables.EVENTS`. An unreadable file that the
-user named is an error. One that was only found in a folder is left out: with a doubt if it is named like a log, else
+user named is an error. One that was only found in a folder is left out: with a reason if it is named like a log, else
 with a note.
 """
 
@@ -248,7 +248,7 @@ def _convert_spans(logs: Sequence[Log], files: dict[int, SpanFile], facts: SpanF
 
 
 def _files_in(folder: Path, given: Sequence[Path], reading: ReadOptions) -> Iterator[Path]:
-    """Yield the files of a folder that may be logs. Record a doubt for each folder in it that is not entered."""
+    """Yield the files of a folder that may be logs. Record a reason for each folder in it that is not entered."""
 
     def skip(path: Path, why: str) -> None:
         reading.doubts.append(f"left out: {reading.name(path)}: {why}")

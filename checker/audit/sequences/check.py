@@ -31,7 +31,7 @@ NO_FINDING = -1
 
 
 class _Records(NamedTuple):
-    """`RECORDS` rows in their order, with the rank of each position and a number for each value of the lane columns."""
+    """`RECORDS` rows in their order, with the rank of each position and a number for each value that groups them."""
 
     table: pa.Table
     rank: Array
@@ -43,12 +43,12 @@ class _Records(NamedTuple):
             return self
         return _Records(self.table.filter(mask), self.rank[mask], {n: code[mask] for n, code in self.codes.items()})
 
-    def number_lanes(self, columns: Sequence[str]) -> Array:
-        """Return the lane of each record, numbered from 0."""
-        lane = np.zeros(len(self.rank), np.int64)
+    def number_groups(self, columns: Sequence[str]) -> Array:
+        """Return the ordering group of each record, numbered from 0."""
+        group = np.zeros(len(self.rank), np.int64)
         for name in filter(self.varies, columns):
-            lane = combine(lane, self.codes[name])
-        return lane
+            group = combine(group, self.codes[name])
+        return group
 
     def varies(self, column: str) -> bool:
         """Return whether a column has several values."""
@@ -83,64 +83,66 @@ def check_records(table: pa.Table, rules: SequenceRules) -> SequenceCounts:
 
 def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) -> None:
     """Run all comparisons, and count the first finding of each record."""
-    lane = records.number_lanes(rules.lane_columns)
-    counts.lanes = int(lane.max()) + 1
-    counts.pairs = int(combine(lane, records.rank).max()) + 1 - counts.lanes
+    group = records.number_groups(rules.group_columns)
+    counts.lanes = int(group.max()) + 1
+    counts.pairs = int(combine(group, records.rank).max()) + 1 - counts.lanes
     message = records.rank
     if records.varies("identity"):
         message = combine(records.rank, records.codes["identity"])
-        counts.ties = int(combine(lane, message).max()) + 1 - counts.lanes - counts.pairs
-    has_replicas = records.number_lanes(["consumer", "replica"]).max() > records.number_lanes(["consumer"]).max()
+        counts.ties = int(combine(group, message).max()) + 1 - counts.lanes - counts.pairs
+    has_replicas = records.number_groups(["consumer", "replica"]).max() > records.number_groups(["consumer"]).max()
     kind, other = np.full(counts.records, NO_FINDING), np.zeros(counts.records, np.int64)
     has_files, has_streams, has_consumers = map(records.varies, ("file", "stream", "consumer"))
     for comparison in rules.list_comparisons(has_files, has_replicas, has_streams, has_consumers):
-        lane = records.number_lanes(comparison.columns)
+        group = records.number_groups(comparison.columns)
         if rules.watches_times and not counts.has_contrary_times:
-            counts.has_contrary_times = _has_falling_times(lane, records.table["time"].to_numpy())
-        same, highest = _find_predecessors(lane, records.rank)
+            counts.has_contrary_times = _has_falling_times(group, records.table["time"].to_numpy())
+        same, highest = _find_predecessors(group, records.rank)
         if message is not records.rank:
-            same, _ = _find_predecessors(lane, message)
+            same, _ = _find_predecessors(group, message)
         is_repeat = same < np.arange(counts.records)
         found = [(REGRESSION, ~is_repeat & (records.rank[highest] > records.rank), highest)]
-        if comparison.finds_repeats and not (comparison.doubt and rules.allow_repeats):
+        if comparison.finds_repeats and not (comparison.guess and rules.allow_repeats):
             found.append((REPEAT, is_repeat, same))
         for name, applies, witness in found:
             is_new = applies & (kind == NO_FINDING)
-            kind[is_new], other[is_new] = KINDS.index(UNDECIDED if comparison.doubt else name), witness[is_new]
-            if comparison.doubt and is_new.any():
-                counts.undecided_by.add(comparison.doubt)
+            kind[is_new], other[is_new] = KINDS.index(UNDECIDED if comparison.guess else name), witness[is_new]
+            if comparison.guess and is_new.any():
+                counts.undecided_by.add(comparison.guess)
     for name in (REGRESSION, REPEAT, UNDECIDED):
         rows = np.flatnonzero(kind == KINDS.index(name))
         _add_findings(counts, name, records.table, rows, other[rows])
 
 
-def _has_falling_times(lane: Array, time: Array) -> bool:
-    """Return whether the times fall somewhere within a lane. A missing time is NaN, and is passed over."""
+def _has_falling_times(group: Array, time: Array) -> bool:
+    """Return whether the times fall somewhere within an ordering group. A missing time is NaN, and is passed over."""
     is_timed = ~np.isnan(time)
-    lane, time = lane[is_timed], time[is_timed]
+    group, time = group[is_timed], time[is_timed]
     if (np.diff(time) >= 0).all():
         return False
-    by_lane = np.argsort(lane, kind="stable")
-    return bool(((np.diff(lane[by_lane]) == 0) & (np.diff(time[by_lane]) < 0)).any())
+    by_group = np.argsort(group, kind="stable")
+    return bool(((np.diff(group[by_group]) == 0) & (np.diff(time[by_group]) < 0)).any())
 
 
-def _find_predecessors(lane: Array, rank: Array) -> tuple[Array, Array]:
-    """Return for each record the first one in its lane with its position, and with the highest position so far."""
-    # These numbers grow from lane to lane, so one running maximum serves all lanes.
-    _, first, number = np.unique(lane * (int(rank.max()) + 1) + rank, return_index=True, return_inverse=True)
-    by_lane = np.argsort(lane, kind="stable")
-    highest = np.empty(len(lane), np.int64)
-    highest[by_lane] = first[np.maximum.accumulate(number[by_lane])]
+def _find_predecessors(group: Array, rank: Array) -> tuple[Array, Array]:
+    """Return for each record the first one in its group with its position, and with the highest position so far."""
+    # These numbers grow from group to group, so one running maximum serves all ordering groups.
+    _, first, number = np.unique(group * (int(rank.max()) + 1) + rank, return_index=True, return_inverse=True)
+    by_group = np.argsort(group, kind="stable")
+    highest = np.empty(len(group), np.int64)
+    highest[by_group] = first[np.maximum.accumulate(number[by_group])]
     return first[number], highest
 
 
 def _find_gaps(counts: SequenceCounts, records: _Records, numbers: Array, rules: SequenceRules) -> None:
     """Count the gaps. `numbers` has the whole number of each rank."""
-    lane = records.number_lanes(rules.gap_columns)
-    first = np.unique(lane * len(numbers) + records.rank, return_index=True)[1]  # sorted by lane, then by position
+    group = records.number_groups(rules.gap_columns)
+    first = np.unique(group * len(numbers) + records.rank, return_index=True)[
+        1
+    ]  # sorted by ordering group, then by position
     before, after = first[:-1], first[1:]
     missing = numbers[records.rank[after]] - numbers[records.rank[before]] - 1
-    is_gap = (lane[before] == lane[after]) & (missing > 0)
+    is_gap = (group[before] == group[after]) & (missing > 0)
     counts.missing = sum(missing[is_gap].tolist())
     table = records.table
     if "key" not in rules.gap_columns:  # the key of the missing record is unknown

@@ -1,4 +1,4 @@
-"""Logs with different fields. A record that lacks a field of its lane is not compared with those that have it."""
+"""Logs with different fields. A record that lacks a field of its group is not compared with those that have it."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from ..readers.sources import Log
 from ..tables import shorten
 from .rules import SequenceRules
 
-LANE_FIELDS = {
+GROUPING_FIELDS = {
     "key": ("key",),
     "stream": ("epoch", "channel", "sender"),
     "consumer": ("execution", "namespace", "group", "process"),
 }
-"""The meanings of the fields that make up each column of a lane, apart from the partition."""
+"""The meanings of the fields that make up each column of an ordering group, apart from the partition."""
 
 
 def list_stream_fields(rules: SequenceRules) -> tuple[str, ...]:
@@ -45,8 +45,8 @@ def share_stream_fields(logs: Sequence[Log], rules: SequenceRules) -> list[Log]:
     return list(map(complete, logs))
 
 
-def list_field_doubts(all_stats: Sequence[ReadStats], rules: SequenceRules) -> Iterator[str]:
-    """Yield a doubt for each of the `LANE_FIELDS` that only some logs have, unless a comparison does without it."""
+def list_field_reasons(all_stats: Sequence[ReadStats], rules: SequenceRules) -> Iterator[str]:
+    """Yield a reason for incomplete for each of the `GROUPING_FIELDS` that only some logs have, if it is needed."""
     logs = [stats.log for stats in all_stats if stats.messages > stats.sends and stats.log.format != SPANS]
     comparisons = rules.list_comparisons(has_files=True, has_replicas=True, has_streams=True, has_consumers=True)
     needed = {
@@ -55,7 +55,7 @@ def list_field_doubts(all_stats: Sequence[ReadStats], rules: SequenceRules) -> I
         "consumer": not rules.guesses_consumers,
     }
     has_groups = all(log.form.layout.sampled_fields("group") for log in logs)  # then they name the consumers
-    for meaning in (meaning for column in LANE_FIELDS if needed[column] for meaning in LANE_FIELDS[column]):
+    for meaning in (meaning for column in GROUPING_FIELDS if needed[column] for meaning in GROUPING_FIELDS[column]):
         having = [log for log in logs if log.form.layout.sampled_fields(meaning)]
         lacking = [log for log in logs if not log.form.layout.sampled_fields(meaning)]
         is_settled = meaning in list_stream_fields(rules) or (meaning == "process" and has_groups)

@@ -51,7 +51,7 @@ from .rules import (
 )
 
 Row = dict[str, Any]
-Lane = tuple[object, ...]
+OrderingGroup = tuple[object, ...]
 
 
 class _Seen(NamedTuple):
@@ -59,30 +59,30 @@ class _Seen(NamedTuple):
     record: Row
 
 
-class _Lanes:
-    """The highest position of the `window` latest lanes, and the first records of the `window` latest messages."""
+class _OrderingGroups:
+    """The highest position of the `window` latest groups, and the first records of the `window` latest messages."""
 
     def __init__(self, columns: tuple[str, ...], window: int) -> None:
         self.columns, self.window = columns, window
-        self.highest: OrderedDict[Lane, _Seen] = OrderedDict()
-        self.first: OrderedDict[tuple[Lane, Position, str], Row] = OrderedDict()
-        self.messages: Counter[tuple[Lane, Position]] = Counter()  # how many of those have each position
-        self.latest: dict[Lane, float] = {}  # the last time of each lane in `highest`
-        self.has_forgotten_lanes = self.has_falling_times = False
+        self.highest: OrderedDict[OrderingGroup, _Seen] = OrderedDict()
+        self.first: OrderedDict[tuple[OrderingGroup, Position, str], Row] = OrderedDict()
+        self.messages: Counter[tuple[OrderingGroup, Position]] = Counter()  # how many of those have each position
+        self.latest: dict[OrderingGroup, float] = {}  # the last time of each ordering group in `highest`
+        self.has_forgotten_groups = self.has_falling_times = False
 
     def add(self, seen: _Seen) -> tuple[Row | None, _Seen | None, bool]:
-        """Add a record. Return the earlier one of its lane with its message, that with the highest position, and
-        whether the lane has had its position."""
-        lane = tuple(seen.record[name] for name in self.columns)
-        message = (lane, seen.position, seen.record["identity"])
-        highest, same = self.highest.pop(lane, None), self.first.get(message)
-        is_known = (lane, seen.position) in self.messages
-        self.messages[lane, seen.position] += same is None
-        self.highest[lane] = highest if highest and highest.position >= seen.position else seen
+        """Add a record. Return the earlier one of its group with its message, that with the highest position, and
+        whether the group has had its position."""
+        group = tuple(seen.record[name] for name in self.columns)
+        message = (group, seen.position, seen.record["identity"])
+        highest, same = self.highest.pop(group, None), self.first.get(message)
+        is_known = (group, seen.position) in self.messages
+        self.messages[group, seen.position] += same is None
+        self.highest[group] = highest if highest and highest.position >= seen.position else seen
         self.first.setdefault(message, seen.record)
         if (time := seen.record["time"]) is not None:
-            self.has_falling_times |= time < self.latest.get(lane, time)
-            self.latest[lane] = time
+            self.has_falling_times |= time < self.latest.get(group, time)
+            self.latest[group] = time
         if len(self.first) > self.window:
             forgotten = self.first.popitem(last=False)[0][:2]
             self.messages[forgotten] -= 1
@@ -91,18 +91,20 @@ class _Lanes:
         if len(self.highest) > self.window:
             oldest, _ = self.highest.popitem(last=False)
             self.latest.pop(oldest, None)
-            self.has_forgotten_lanes = True
+            self.has_forgotten_groups = True
         if highest and highest.position == seen.position:
             return highest.record if highest.record["identity"] == seen.record["identity"] else same, highest, True
         return same, highest, is_known
 
 
 class _Gaps:
-    """The runs of consecutive positions in each lane. A late record may still fill the gap between two runs."""
+    """The runs of consecutive positions in each group. A late record may still fill the gap between two runs."""
 
     def __init__(self, columns: tuple[str, ...]) -> None:
         self.columns = columns
-        self.runs: dict[Lane, list[tuple[_Seen, _Seen]]] = {}  # the lowest and highest record of each, in order
+        self.runs: dict[
+            OrderingGroup, list[tuple[_Seen, _Seen]]
+        ] = {}  # the lowest and highest record of each, in order
         self.size = 0
 
     def add(self, seen: _Seen) -> None:
@@ -120,7 +122,7 @@ class _Gaps:
         self.size += 1 - (stop - start)
 
     def close(self) -> Iterator[tuple[SequenceFinding, int]]:
-        """Yield each gap with its number of positions, and forget all but the last run of each lane."""
+        """Yield each gap with its number of positions, and forget all but the last run of each ordering group."""
         for runs in self.runs.values():
             for (_, before), (after, _) in pairwise(runs):
                 record = after.record if "key" in self.columns else after.record | {"key": None}
@@ -134,7 +136,7 @@ class SequenceMonitor:
 
     def __init__(self, rules: SequenceRules, window: int, report: Callable[[SequenceFinding], None]) -> None:
         self.window, self.report, self.counts = window, report, SequenceCounts()
-        self.lanes: dict[Comparison, _Lanes] = {}
+        self.groups: dict[Comparison, _OrderingGroups] = {}
         self.gaps = _Gaps(rules.gap_columns)
         self.recent: deque[Row] = deque(maxlen=window)
         self.set_rules(rules)
@@ -143,18 +145,18 @@ class SequenceMonitor:
         """Use these rules from now on. They depend on the fields, which only the first lines of a log show."""
         comparisons = rules.list_comparisons(has_files=False, has_replicas=True, has_streams=True, has_consumers=True)
         self.rules = rules
-        self.lanes = {one: self.lanes.get(one) or _Lanes(one.columns, self.window) for one in comparisons}
+        self.groups = {one: self.groups.get(one) or _OrderingGroups(one.columns, self.window) for one in comparisons}
 
     def fork(self) -> SequenceMonitor:
         """Return a monitor in the same state that reports nothing."""
         other = SequenceMonitor(self.rules, self.window, lambda finding: None)
-        other.counts, other.lanes, other.gaps = deepcopy((self.counts, self.lanes, self.gaps))
+        other.counts, other.groups, other.gaps = deepcopy((self.counts, self.groups, self.gaps))
         return other
 
     @property
     def has_forgotten(self) -> bool:
-        """Whether a lane has left the window, so that a regression in it may have been missed."""
-        return any(lanes.has_forgotten_lanes for lanes in self.lanes.values())
+        """Whether an ordering group has left the window, so that a regression in it may have been missed."""
+        return any(groups.has_forgotten_groups for groups in self.groups.values())
 
     def observe(self, record: Row) -> None:
         """Check the next record. Raises UsageError if gaps cannot be sought."""
@@ -171,9 +173,9 @@ class SequenceMonitor:
         self.counts.records += 1
         self.recent.append(record)
         if findings := list(self._compare(seen)):
-            finding, doubt = findings[0]
-            self._add(finding._replace(kind=UNDECIDED) if doubt else finding)
-            self.counts.undecided_by.update([doubt] if doubt else [])
+            finding, guess = findings[0]
+            self._add(finding._replace(kind=UNDECIDED) if guess else finding)
+            self.counts.undecided_by.update([guess] if guess else [])
 
     def _add_to_gaps(self, seen: _Seen) -> None:
         if len(seen.position) > 1:
@@ -186,11 +188,11 @@ class SequenceMonitor:
             self.gaps = _Gaps(self.gaps.columns)
 
     def _compare(self, seen: _Seen) -> Iterator[tuple[SequenceFinding, str | None]]:
-        """Add a record to each comparison, and yield its findings with the comparison's doubt."""
-        for comparison, lanes in self.lanes.items():
-            same, highest, is_known = lanes.add(seen)
-            self.counts.has_contrary_times |= self.rules.watches_times and lanes.has_falling_times
-            if comparison.columns == self.rules.lane_columns:
+        """Add a record to each comparison, and yield its findings with the comparison's guess."""
+        for comparison, groups in self.groups.items():
+            same, highest, is_known = groups.add(seen)
+            self.counts.has_contrary_times |= self.rules.watches_times and groups.has_falling_times
+            if comparison.columns == self.rules.group_columns:
                 if highest is None:
                     self.counts.lanes += 1
                 elif not is_known:
@@ -198,9 +200,9 @@ class SequenceMonitor:
                 elif same is None:
                     self.counts.ties += 1
             if same and comparison.finds_repeats:
-                yield build_finding(REPEAT, seen.record, same), comparison.doubt
+                yield build_finding(REPEAT, seen.record, same), comparison.guess
             elif not same and highest and highest.position > seen.position:
-                yield build_finding(REGRESSION, seen.record, highest.record), comparison.doubt
+                yield build_finding(REGRESSION, seen.record, highest.record), comparison.guess
 
     def check_by_time(self) -> SequenceCounts | None:
         """Check the records of the window in the order of their times. Return None if those before it may matter."""
@@ -258,7 +260,7 @@ class _LineParser:
         return events
 
     def list_late_fields(self, rules: SequenceRules) -> list[str]:
-        """Return a doubt for each field of the stream that appeared only after some records were checked."""
+        """Return a reason for each field of the stream that appeared only after some records were checked."""
         last = self.stats.log.form.layout
         return [
             f"the first records lack their {meaning}, so they were not compared with the others; mend or remove them"
@@ -300,7 +302,7 @@ def follow_sequences(
             emit(f"{name}:{finding.line}: {finding.kind}: {outcome.format_finding(finding)}")
 
     parser, monitor = _LineParser(name, reading), SequenceMonitor(rules, window, report)
-    outcome, doubts = SequenceOutcome(rules, monitor.counts, [name]), []
+    outcome, reasons = SequenceOutcome(rules, monitor.counts, [name]), []
     delivering: set[str] = set()
     unfiltered: SequenceMonitor | None = None  # starts with the first record that a guess leaves out
     detailed: SequenceMonitor | None = None  # starts with the first field that may or may not be the message's
@@ -327,19 +329,19 @@ def follow_sequences(
                     monitor.observe(record)
         parser.require_fields()
     except KeyboardInterrupt:
-        doubts.append("stopped before the end of the log")
+        reasons.append("stopped before the end of the log")
     monitor.close_gaps()
     outcome.by_time = monitor.check_by_time() if monitor.counts.has_contrary_times else None
     outcome.time_field = next(iter(parser.stats.log.form.layout.sampled_fields("time")), None)
     outcome.fields = describe_fields([parser.stats], reading)
     outcome.may_miss_fields = parser.late_fields.is_full
     outcome.detailed = detailed.counts if detailed and monitor.counts.copies else None
-    doubts += parser.list_late_fields(rules)
+    reasons += parser.list_late_fields(rules)
     if unfiltered:
         unfiltered.close_gaps()
         outcome.unfiltered = unfiltered.counts
     if monitor.has_forgotten or (unfiltered and unfiltered.has_forgotten):
-        doubts.append(f"more than {window:,} keys or partitions, so the oldest were forgotten; raise --window")
-    outcome.read_doubts = [*doubts, *parser.stats.doubts()]
+        reasons.append(f"more than {window:,} keys or partitions, so the oldest were forgotten; raise --window")
+    outcome.unread_reasons = [*reasons, *parser.stats.list_incomplete_reasons()]
     emit(outcome.format_headline())
     return verdict_exit_code(outcome.verdict)

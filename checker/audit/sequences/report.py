@@ -69,7 +69,7 @@ class SequenceOutcome:
     rules: SequenceRules
     counts: SequenceCounts
     files: Sequence[str]
-    read_doubts: Sequence[str] = ()
+    unread_reasons: Sequence[str] = ()
     """The reasons why a part of the logs was not read."""
     logs: list[dict[str, Any]] = field(default_factory=list)
     """The entries of the JSON field `logs`."""
@@ -130,8 +130,8 @@ class SequenceOutcome:
         # If no record is left out, such a line is one more repeat of the same record.
         return any((one.other_file, one.other_line) in repeated for one in set(other.examples) - repeats)
 
-    def _list_identity_doubts(self) -> Iterator[str]:
-        """Yield the doubts about records with equal positions."""
+    def _list_identity_reasons(self) -> Iterator[str]:
+        """Yield the reasons for incomplete about records with equal positions."""
         counts, other, fields, name = self.counts, self.detailed, self.fields, shorten(self.rules.field)
         remedy = "give --field message=NAME for the id of a message, or --field message= if the position identifies it"
         if other and (other.ties > counts.ties or other.count_disorder(True) > counts.count_disorder(True)):
@@ -150,8 +150,8 @@ class SequenceOutcome:
         elif counts.ties and fields.finer_position:
             yield f"{ties}; `{shorten(fields.finer_position)}` may order them: give that or a finer field to --sequence"
 
-    def _list_failure_doubts(self) -> Iterator[str]:
-        """Yield a doubt if a repeat may be the retry of an attempt that is not known to have failed."""
+    def _list_failure_reasons(self) -> Iterator[str]:
+        """Yield a reason for incomplete if a repeat may be the retry of an attempt that is not known to have failed."""
         counts, fields = self.counts, self.fields
         if not counts.findings[REPEAT] or REPEAT in self.violating_kinds:
             return
@@ -164,8 +164,8 @@ class SequenceOutcome:
         elif counts.left_out["failure_lines"] or self._may_have_failed_afterwards:
             yield f"some lines report a failure, so a repeat may be a retry that came too late; {remedy}"
 
-    def _list_order_doubts(self) -> list[str]:
-        """Return a doubt if the order of the lines and that of the times give different answers."""
+    def _list_order_reasons(self) -> list[str]:
+        """Return a reason for incomplete if the order of the lines and that of the times give different answers."""
         counts, by_time = self.counts, self.by_time
         if not counts.has_contrary_times:
             return []
@@ -187,8 +187,8 @@ class SequenceOutcome:
             if one.kind == REGRESSION or (one.kind == UNDECIDED and not counts.findings[UNDECIDED])
         ][:1]
 
-    def _list_filter_doubts(self) -> list[str]:
-        """Return a doubt if the records that a guess left out change the answer.
+    def _list_filter_reasons(self) -> list[str]:
+        """Return a reason for incomplete if the records that a guess left out change the answer.
 
         Real sends, receipts and failed attempts have positions that other records have too. Data has its own, or is
         another message that comes late.
@@ -221,7 +221,7 @@ class SequenceOutcome:
         """The verdict on all logs together."""
         if self.violating_kinds:
             return Verdict.VIOLATED
-        return Verdict.INCOMPLETE if self.list_doubts() else Verdict.HOLDS
+        return Verdict.INCOMPLETE if self.list_incomplete_reasons() else Verdict.HOLDS
 
     @property
     def shared_positions(self) -> int:
@@ -229,40 +229,40 @@ class SequenceOutcome:
         counts = self.counts
         return max(0, counts.copies - counts.findings[REPEAT])
 
-    def list_doubts(self) -> list[str]:
+    def list_incomplete_reasons(self) -> list[str]:
         """Return the reasons why not everything was checked, each with its remedy."""
         counts, left_out = self.counts, self.counts.left_out
-        doubts = [*self.read_doubts, *(UNDECIDED_HINTS[cause] for cause in sorted(counts.undecided_by))]
-        doubts += [*self._list_order_doubts(), *self._list_filter_doubts()]
-        doubts += [*self._list_failure_doubts(), *self._list_identity_doubts()]
+        reasons = [*self.unread_reasons, *(UNDECIDED_HINTS[cause] for cause in sorted(counts.undecided_by))]
+        reasons += [*self._list_order_reasons(), *self._list_filter_reasons()]
+        reasons += [*self._list_failure_reasons(), *self._list_identity_reasons()]
         if counts.has_equal_times:
-            doubts.append(
+            reasons.append(
                 "records with different positions have the same time, and the rows of a Spark DataFrame have no "
                 'order; name a finer time with field={"time": NAME}, or sort the DataFrame and give order="lines"'
             )
         for cause, remedy in LEFT_OUT_HINTS.items():
             if left_out[cause]:
-                doubts.append(f"{LEFT_OUT[cause]}: {left_out[cause]:,}; {remedy}")
+                reasons.append(f"{LEFT_OUT[cause]}: {left_out[cause]:,}; {remedy}")
         if left_out["unnumbered"] + left_out["keyless"] + left_out["failed"] > counts.records:
-            doubts.append(
+            reasons.append(
                 "most records lack the position or the key, or failed; give another --sequence or --key, or "
                 "--field status= if the status is not that of the handler"
             )
         if self.rules.gaps and self.shared_positions and not counts.undecided_by:
-            doubts.append(
+            reasons.append(
                 "several replicas or files have the same positions, so one may hide a gap of another; if each must "
                 "have all, audit each alone, or name the field that tells them apart with --field group=NAME"
             )
-        if doubts or self.violating_kinds:
-            return doubts
-        reason = f"no consumer has two positions in one {self._describe_lane()}"
+        if reasons or self.violating_kinds:
+            return reasons
+        reason = f"no consumer has two positions in one {self._describe_group()}"
         remedy = "audit a longer log, or give another --key" if self.rules.key else "audit a longer log"
         if left_out["sends"] and not counts.records:
             reason, remedy = "the log has only sends", "to check these, give their word to --deliver"
         checked = require_evidence(Verdict.HOLDS, counts.pairs, reason=reason, remedy=remedy)
         return [checked.note] if checked.note else []
 
-    def _describe_lane(self) -> str:
+    def _describe_group(self) -> str:
         return f"`{shorten(self.rules.key)}`" if self.rules.key else "stream"
 
     def format_finding(self, one: SequenceFinding) -> str:
@@ -277,8 +277,8 @@ class SequenceOutcome:
             text = f"got {name} {value} again (first in {where})"
         else:
             text = f"got {name} {value} after {other} ({where})"
-        lane = [f"{word} {shorten(part)}" for word, part in (("for key", one.key), ("in", one.stream)) if part]
-        return " ".join([shorten(one.consumer), text, *lane])
+        group = [f"{word} {shorten(part)}" for word, part in (("for key", one.key), ("in", one.stream)) if part]
+        return " ".join([shorten(one.consumer), text, *group])
 
     def format_totals(self) -> str:
         """Return the number of findings of each kind that is a violation, and of the records."""
@@ -291,11 +291,11 @@ class SequenceOutcome:
         if self.violating_kinds:
             example = next(one for one in counts.examples if one.kind == self.violating_kinds[0])
             return f"violated: {self.format_finding(example)}; {self.format_totals()}"
-        if doubts := self.list_doubts():
-            return printable(f"incomplete: {doubts[0]}")
+        if reasons := self.list_incomplete_reasons():
+            return printable(f"incomplete: {reasons[0]}")
         how = "rises without a gap" if self.rules.gaps else "rises"
         text = (
-            f"holds: `{shorten(self.rules.field)}` {how} for each consumer and {self._describe_lane()}, in the "
+            f"holds: `{shorten(self.rules.field)}` {how} for each consumer and {self._describe_group()}, in the "
             f"{counted(counts.records, 'record')} of the log; {counted(counts.pairs, 'ordered pair')} compared"
         )
         if counts.findings[REPEAT]:
@@ -335,8 +335,10 @@ class SequenceResult(AuditResult):
         yield Text(
             outcome.format_headline(), style={VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(self.exit_code, "green")
         )
-        doubts = outcome.list_doubts()[1:] if self.exit_code == INCOMPLETE else outcome.list_doubts()
-        yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in doubts[:MAX_SHOWN])
+        reasons = (
+            outcome.list_incomplete_reasons()[1:] if self.exit_code == INCOMPLETE else outcome.list_incomplete_reasons()
+        )
+        yield from (Text(printable(f"incomplete: {reason}"), style="yellow") for reason in reasons[:MAX_SHOWN])
         lines = [*self._format_advice(), *(line for kind in KINDS for line in self._format_kind(kind)), ""]
         lines += format_logs_read(outcome.logs, MAX_SHOWN)
         lines += self._format_interpretation()
@@ -388,7 +390,7 @@ class SequenceResult(AuditResult):
             outcome=outcome.verdict,
             exit_code=self.exit_code,
             answer=outcome.format_headline(),
-            doubts=outcome.list_doubts(),
+            doubts=outcome.list_incomplete_reasons(),
             engine=outcome.engine,
             sequence=outcome.rules.field,
             key=outcome.rules.key,

@@ -1,19 +1,19 @@
 """What an audit with --sequence checks, and the counts that any engine returns for it.
 
-A *record* is one message that a consumer took, with its *position*: an offset, version or log position. A *lane* is a
-set of records whose positions must rise, such as those of one consumer, partition and key. Within a lane, in the order
-(file, line), or (time, file, line) with --order time, a record is
+A *record* is one message that a consumer took, with its *position*: an offset, version or log position. An *ordering
+group* is a set of records whose positions must rise, such as those of one consumer, partition and key. Within a group,
+in the order (file, line), or (time, file, line) with --order time, a record is
 
 - a *repeat* if an earlier record has the same position and is the same message (see `readers.message_fields`);
 - else a *regression* if an earlier record has a higher position.
 
-A record that is no repeat, although its lane has had its position, is also a *tie*: the positions do not say in which
+A record that is no repeat, although its group has had its position, is also a *tie*: the positions do not say in which
 order the two messages belong.
 
 Example: of the positions 0, 2, 1, 2, 5, the third is a regression and the fourth a repeat. A *gap* is a run of whole
-numbers that lies between the lowest and the highest position of a lane and never occurs in it, here 3 to 4.
+numbers that lies between the lowest and the highest position of a group and never occurs in it, here 3 to 4.
 
-A log does not always say which records share a lane, so there are several `Comparison`s, from the narrowest lanes to
+A log does not always say which records share a group, so there are several `Comparison`s, from the narrowest groups to
 the widest. A record has the finding of the first comparison that finds something in it.
 
 Nor does a log say whether its lines or its times give the order. Without --order, it is checked by its lines, and again
@@ -50,12 +50,12 @@ RECORDS = pa.schema(
 
 
 class Comparison(NamedTuple):
-    """One way to form lanes: by these columns of `RECORDS`, in which null equals null."""
+    """One way to form ordering groups: by these columns of `RECORDS`, in which null equals null."""
 
     columns: tuple[str, ...]
     finds_repeats: bool
-    doubt: str | None = None
-    """If its lanes are a guess: what they join (files, streams or consumers). Its findings are then `UNDECIDED`."""
+    guess: str | None = None
+    """If its groups are a guess: what they join (files, streams or consumers). Its findings are then `UNDECIDED`."""
 
 
 class SequenceRules(NamedTuple):
@@ -88,12 +88,12 @@ class SequenceRules(NamedTuple):
 
         Passing True for one of the last three without need costs time, and does not change the result.
         """
-        files_doubt = "files" if has_files and not self.order else None
-        comparisons = [Comparison(("replica", "stream", "key"), True, files_doubt)]
-        if files_doubt:
+        files_guess = "files" if has_files and not self.order else None
+        comparisons = [Comparison(("replica", "stream", "key"), True, files_guess)]
+        if files_guess:
             comparisons.insert(0, Comparison(("replica", "stream", "key", "file"), True))
         if has_replicas:  # replicas may all subscribe to the same messages, so a repeat between them is no finding
-            comparisons.append(Comparison(("consumer", "stream", "key"), False, files_doubt))
+            comparisons.append(Comparison(("consumer", "stream", "key"), False, files_guess))
         if has_streams and self.key and not (is_log_position(self.field) or self.names_channel):
             comparisons.append(Comparison(("consumer", "key"), False, "streams"))  # a version may count across topics
         if has_consumers and self.guesses_consumers:
@@ -116,20 +116,20 @@ class SequenceRules(NamedTuple):
         return self._replace(order="time", gaps=False, watches_times=False)
 
     @property
-    def lane_columns(self) -> tuple[str, ...]:
+    def group_columns(self) -> tuple[str, ...]:
         """The columns by which `SequenceCounts.lanes` counts."""
         return ("consumer", "stream", "key")
 
     @property
     def gap_columns(self) -> tuple[str, ...]:
-        """The lanes in which gaps are sought. Offsets count through all keys, and through records without a key."""
-        return ("consumer", "stream") if is_offset(self.field) else self.lane_columns
+        """The groups in which gaps are sought. Offsets count through all keys, and through records without a key."""
+        return ("consumer", "stream") if is_offset(self.field) else self.group_columns
 
 
 class SequenceFinding(NamedTuple):
     """A record with a finding, and the `other` record that shows it.
 
-    That is the first record of the lane with the same position for a repeat, with the highest position so far for a
+    That is the first record of the group with the same position for a repeat, with the highest position so far for a
     regression, and with the position before the gap for a gap. A gap belongs to the first record of the next position.
     """
 
@@ -153,7 +153,7 @@ class SequenceCounts:
     """The records that were compared: with --key, those that have one."""
     lanes: int = 0
     pairs: int = 0
-    """The sum over all lanes of their number of distinct positions minus one."""
+    """The sum over all ordering groups of their number of distinct positions minus one."""
     findings: Counter[str] = field(default_factory=Counter)
     """The number of findings of each of `KINDS`. Repeats are counted with --allow-repeats too, unless undecided."""
     missing: int = 0
@@ -163,19 +163,19 @@ class SequenceCounts:
     keys: dict[str, list[str]] = field(default_factory=dict)
     """For each kind, the first `MAX_KEYS` keys with such a finding, in alphabetical order."""
     undecided_by: set[str] = field(default_factory=set)
-    """The `Comparison.doubt` of each undecided finding."""
+    """The `Comparison.guess` of each undecided finding."""
     has_contrary_times: bool = False
-    """With `SequenceRules.watches_times`: whether the times fall somewhere within a lane of some comparison."""
+    """With `SequenceRules.watches_times`: whether the times fall somewhere within a group of some comparison."""
     left_out: Counter[str] = field(default_factory=Counter)
     """The number of events that are no records, by the causes of `records.LEFT_OUT`."""
     ties: int = 0
-    """The sum over all lanes of their number of distinct messages minus that of distinct positions."""
+    """The sum over all ordering groups of their number of distinct messages minus that of distinct positions."""
     has_equal_times: bool = False
-    """Without `SequenceRules.has_row_order`: whether two positions of a lane have the same time."""
+    """Without `SequenceRules.has_row_order`: whether two positions of an ordering group have the same time."""
 
     @property
     def copies(self) -> int:
-        """The records of a message that their lane has had."""
+        """The records of a message that their ordering group has had."""
         return self.records - self.lanes - self.pairs - self.ties
 
     def count_disorder(self, allow_repeats: bool) -> int:

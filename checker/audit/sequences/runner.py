@@ -13,7 +13,7 @@ from ..readers.read_stats import STATS_COLUMNS, LogSurvey
 from ..readers.sources import Log, ReadOptions, detect_logs, iterate_entries, read_all, read_spans, skip_if_unreadable
 from .check import check_records
 from .field_summary import describe_fields
-from .mixed_logs import list_field_doubts, share_stream_fields
+from .mixed_logs import list_field_reasons, share_stream_fields
 from .records import list_delivering_processes, note_guesses, select_records
 from .report import SequenceOutcome
 from .rules import GAP, REGRESSION, SequenceCounts, SequenceRules
@@ -118,13 +118,13 @@ def build_outcome(survey: LogSurvey, rules: SequenceRules, counts: SequenceCount
     reading = survey.options
     files = [reading.name(log.path) for log in survey.logs]
     read = [stats for stats in survey.stats if stats.log.path not in reading.left_out]
-    doubts = [doubt for stats in read for doubt in stats.doubts()]
+    reasons = [reason for stats in read for reason in stats.list_incomplete_reasons()]
     likely_keys = (name for log in survey.logs for name in log.form.layout.fields.get("key", ()))
     return SequenceOutcome(
         rules,
         counts,
         files,
-        read_doubts=[*doubts, *list_field_doubts(read, rules), *reading.doubts],
+        unread_reasons=[*reasons, *list_field_reasons(read, rules), *reading.doubts],
         logs=[stats.as_json(files[stats.log.number]) for stats in survey.stats],
         notes=reading.notes,
         fields=describe_fields(read, reading),

@@ -39,7 +39,7 @@ def render_audit_page(audited: AuditOutcome) -> str:
     policy, headline = build_policy(script, style, "img-src data: blob:"), escape_html(report.format_headline(audited))
     return render_html(f"precede audit: {verdict}", policy, style, [
         f'<div class="audit"><section class="card audit-{verdict}"><h1>{headline}</h1>',
-        _render_paragraphs(f"incomplete: {doubt}" for doubt in report.further_doubts(audited)[:MAX_LISTED]),
+        _render_paragraphs(f"incomplete: {reason}" for reason in report.list_further_reasons(audited)[:MAX_LISTED]),
         _render_picture(audited),
         _render_table(report.COLUMNS, rows),
         _render_paragraphs(cut),
