@@ -28,7 +28,7 @@ from precede.checker.simulation.study.studies import LOADS, PRS_VARIANTS, SIZES,
 from precede.checker.simulation.study.study_plots import draw_figures
 
 NAMES = [claim.id for claim in CLAIMS]
-RESULTS = Path(study_plots.__file__).parent / "results"
+RESULTS = Path(study_plots.__file__).parents[1] / "results"
 
 
 def paper_row(algorithm: str, load: str, n: int, seed: int) -> dict[str, Any]:
