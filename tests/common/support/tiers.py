@@ -1,4 +1,4 @@
-"""A pytest plugin that selects CI's part of the sweep by recorded durations, and lets no test be skipped unnoticed."""
+"""A pytest plugin that selects a part of the sweep by recorded durations, and lets no test be skipped unnoticed."""
 
 from __future__ import annotations
 
