@@ -41,8 +41,10 @@ class Bookkeeping:
     """Pairs of a field and a guarantee that some code breaks."""
     aliased: set[str] = field(default_factory=set)
     """The fields that hold an object which the model can still change under another name."""
-    stores_unprintable: bool = False
-    """Whether any object gets a part whose formatting runs code of the model."""
+    broken_by_writes: set[str] = field(default_factory=set)
+    """The guarantees that a write to some object breaks, and so for each aliased field."""
+    hosts: set[type] = field(default_factory=set)
+    """The classes of the records that have an untracked field."""
     multiplied: set[str] = field(default_factory=set)
     """The fields whose numbers are multiplied, or added to each other, and so may grow quickly."""
 

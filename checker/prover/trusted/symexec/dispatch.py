@@ -202,5 +202,5 @@ def write(evaluator: Evaluator, target: Value, part: int, value: Value, how: str
     if isinstance(old, Untracked):
         write_untracked_field(evaluator.translation, target, old, value)
     else:
-        note_written(evaluator.translation, value)
+        note_written(evaluator.translation, target, value)
         write_slot(evaluator, target, part, value, how)

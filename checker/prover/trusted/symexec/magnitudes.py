@@ -84,6 +84,10 @@ class Magnitudes:
         self._stored: defaultdict[str, set[Term]] = defaultdict(set)
         self._uses: dict[Use, None] = {}
 
+    def forget_uses(self) -> None:
+        """Forget the uses so far, so that further code is checked on its own."""
+        self._uses.clear()
+
     def note_stored(self, name: str, *values: object) -> None:
         """Record that the symbol or place of this name may get these values. All but integer terms are ignored."""
         self._stored[_place_of(name)].update(x for x in values if isinstance(x, Term) and x.sort == smt.INT)

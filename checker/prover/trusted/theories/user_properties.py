@@ -34,6 +34,7 @@ from ..symexec.evaluator import Evaluator
 from ..symexec.extension import Extension, Proceed
 from ..symexec.operations.iteration import to_set
 from ..symexec.translation.algorithm import SymbolicAlgorithm
+from ..symexec.translation.bookkeeping import continuing
 from ..symexec.translation.handlers import SymbolicProtocol
 from ..symexec.translation.model_interface import (
     CONTROL,
@@ -138,7 +139,7 @@ def translate_property(
         "packet": symbolic_packet(algorithm.control, TO), "past": pasts.past(holder),
     }  # fmt: skip
     function, _, _ = unwrap_partial(user_property.function)
-    with locate_errors(source_location(function)):
+    with locate_errors(source_location(function)), continuing(algorithm.translation):
         if user_property.kind not in ("state", "packet") or not user_property.needs <= inputs.keys():
             what = f"{user_property.name} is a {user_property.kind} property"
             raise Unsupported(what, "state it of one `state` or one `packet`")
@@ -162,7 +163,8 @@ def holds_of_all_signals(user_property: UserProperty, model: Model, protocol: Sy
         signal = SymTuple(Signal, (RANK(SENDER), RANK(TO), arbitrary_value(shape, SIGNAL)))
         inputs = {"model": model, "packet": signal, "past": pasts.past(CONTROL)}
         try:
-            answer = _call_property(evaluator, user_property, inputs)
+            with continuing(protocol.translation):
+                answer = _call_property(evaluator, user_property, inputs)
             formula = _build_conjunct(evaluator, SIGNAL, sym.to_bool(answer), user_property.name).formula
         except Unsupported:
             return False
@@ -186,7 +188,7 @@ def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicPr
         (STATE, "state_facts", arbitrary_value(algorithm.state, STATE), STATE_PAST.required),
         (CONTROL, "packet_facts", symbolic_packet(algorithm.control, TO), required_on_copy),
     ):
-        with locate_errors(source_location(getattr(model, name))):
+        with locate_errors(source_location(getattr(model, name))), continuing(algorithm.translation):
             _require_no_relays(algorithm)
             evaluator = Evaluator(algorithm.translation, [PastArgument()])
             asserted = to_set(evaluator, evaluator.call(evaluator.attribute(model, name), [argument], {}))

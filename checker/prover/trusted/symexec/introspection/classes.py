@@ -13,13 +13,12 @@ import collections
 import copyreg
 import dataclasses
 import inspect
-import reprlib
 import sys
 from abc import ABC, ABCMeta
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum, EnumType, IntEnum, StrEnum
 from functools import cache
-from types import CodeType, FunctionType, MemberDescriptorType, SimpleNamespace
+from types import FunctionType, MemberDescriptorType, SimpleNamespace, WrapperDescriptorType
 from typing import Any, Generic, Protocol, cast
 
 from precede.models import Model
@@ -35,6 +34,7 @@ from .declared_fields import (
     is_written_by_attrs,
 )
 from .definitions import find_definition
+from .provenance import find_module, is_attrs_method, is_dataclass_method, is_tuple_method, is_written_in_c
 
 CACHED_FUNCTION = type(cache(len))
 """The type of a function under `functools.cache` or `lru_cache`."""
@@ -88,24 +88,14 @@ def is_generated(kind: type, name: str) -> bool:
     member = vars(owner)[name]
     function = member.__func__ if type(member) in (staticmethod, classmethod) else member
     if is_written_by_attrs(function):
+        if name in ("__repr__", "__eq__"):
+            return is_attrs_method(owner, name)
         is_in_place = function.__qualname__.endswith(f"{owner.__name__}.{name}")  # and not copied from elsewhere
         return is_attrs_class(owner) and (is_in_place or name not in (*FORMATTERS, "__hash__", *_OF_OBJECTS))
-    is_of_protocol = function is object.__init__ or getattr(function, "__module__", None) == "typing"
+    is_of_protocol = function is object.__init__ or find_module(function) == "typing"
     if is_of_protocol and name in ("__init__", "__subclasshook__") and hasattr(owner, "_is_protocol"):
         return True
-    # No flag marks such a method, so it is recognised by its names and globals. One that was copied from another class
-    # has that class in its qualified name.
-    if not isinstance(function, FunctionType) or function.__qualname__.split(".")[-2:-1] not in ([], [owner.__name__]):
-        return False
-    if name == "__repr__" and any(function.__globals__ is vars(module) for module in (dataclasses, reprlib)):
-        function = getattr(function, "__wrapped__", function)  # the guard against recursion
-    code: CodeType = function.__code__
-    if name == "__new__":  # `namedtuple` compiles it from a string
-        return function.__globals__.get("_tuple_new") is tuple.__new__ and code.co_filename == "<string>"
-    # Other methods are defined in one of these two modules, or compiled by `dataclass` in `__create_fn__`.
-    if any(function.__globals__ is vars(module) for module in (collections, dataclasses)):
-        return code.co_name.endswith(name) or code.co_name.endswith(name.strip("_"))
-    return code.co_qualname == f"__create_fn__.<locals>.{name}"
+    return is_tuple_method(owner, name) or is_dataclass_method(owner, name)
 
 
 def find_formatters(kind: type) -> list[Any]:
@@ -115,9 +105,10 @@ def find_formatters(kind: type) -> list[Any]:
 
 
 def _is_standard_formatter(kind: type, name: str, member: Any) -> bool:
-    bases = (base for base in kind.__mro__ if base.__module__ in ("builtins", "enum", "types"))
+    bases = (base for base in kind.__mro__ if is_written_in_c(base) or find_module(base) == "enum")
     is_inherited = any(member is vars(base).get(x, kind) for base in bases for x in (name, "__repr__"))
-    return is_inherited or is_generated(kind, name)
+    is_original = type(member) is WrapperDescriptorType or find_module(member) == "enum"
+    return (is_inherited and is_original) or is_generated(kind, name)
 
 
 def find_field_formatters(kind: Any) -> list[tuple[str, Any]]:
@@ -187,7 +178,9 @@ def user_method(kind: Any, name: str) -> FunctionType | None:
 
 
 def _is_protocol_stand_in(member: Any) -> bool:
-    return isinstance(member, FunctionType) and member.__module__ == "typing" and member.__name__.startswith("_no_init")
+    return (
+        isinstance(member, FunctionType) and find_module(member) == "typing" and member.__name__.startswith("_no_init")
+    )
 
 
 @cache
@@ -237,6 +230,7 @@ def is_record(kind: Any) -> bool:
         raise Unsupported(f"{kind.__name__} is registered as a Mapping or a Sequence", _PLAIN)
     if kind in copyreg.dispatch_table:
         raise Unsupported(f"copyreg has a function that copies {kind.__name__}", "do not register it")
+    _check_names(kind)
     # Each special method must be one that the evaluator executes, or one that a library has generated.
     for base in (base for base in kind.__mro__ if base not in (tuple, object, *_INTERFACE_BASES)):
         for name, member in vars(base).items():
@@ -254,7 +248,30 @@ def is_record(kind: Any) -> bool:
     return True
 
 
+def require_ordinary_fields(owner: str, names: Iterable[str]) -> None:
+    """Raise Unsupported if a field has a name such as `__deepcopy__`, which `copy` would take for a method."""
+    for name in filter(_is_special, names):
+        raise Unsupported(f"{owner} has a field {name}", "give it an ordinary name")
+
+
+def _check_names(kind: Any) -> None:
+    """Raise Unsupported unless generated methods and `copy` find exactly the fields, and the class can be printed."""
+    names = field_names(kind)
+    require_ordinary_fields(kind.__name__, names)
+    for name in (name for base in kind.__mro__ for name in _declared_fields(base) if name not in names):
+        raise Unsupported(f"{kind.__name__} hides the field {name} of a base class", "keep it as a field")
+    members = (one for base in kind.__mro__ for one in vars(base).values())
+    slots = {one.__name__ for one in members if type(one) is MemberDescriptorType}
+    copied = vars(copyreg)["_slotnames"](kind)
+    if type(copied) is not list or set(copied) != slots:
+        raise Unsupported(f"a copy of {kind.__name__} would not get its slots", "list them only in __slots__")
+    if not f"{kind.__module__}.{kind.__qualname__}".isprintable():
+        raise Unsupported(f"the name of the class {kind.__name__} cannot be printed", "rename it")
+
+
 def _special_method_advice(name: str, member: Any) -> str:
+    if name == "__del__":
+        return "remove it, and clean up in a method that the model calls by its name"
     if getattr(member, "__module__", None) == "functools":
         return "remove @total_ordering, and define the comparisons that the model uses"
     return f"rename it to {name.strip('_')}, and call that method where Python called {name}"
@@ -318,7 +335,19 @@ def is_plain_enum(kind: Any) -> bool:
     own = [name for name, member in vars(kind).items() if not _is_inherited(kind, name, member)]
     if any(name in own and name not in kind.__members__ for name in ("name", "value", "_name_", "_value_")):
         return False
+    if vars(kind).get("_value_repr_") is not next((x.__repr__ for x in (int, str) if issubclass(kind, x)), None):
+        return False
+    if not kind.__name__.isprintable() or not all(map(_is_plain_member, kind.__members__.values())):
+        return False
     return all(name in ("__new__", "__new_member__", "__init__") for name in filter(_is_special, own))
+
+
+def _is_plain_member(member: Any) -> bool:
+    """Return whether a member of an Enum has a printable name, no special method, and no content but its value."""
+    name, value = member._name_, member._value_
+    if type(name) is not str or not name.isprintable() or any(map(_is_special, vars(member).keys() - {"__objclass__"})):
+        return False
+    return all(type(value) is base and value == member for base in (int, str) if isinstance(member, base))
 
 
 def _is_inherited(kind: type, name: str, member: Any) -> bool:

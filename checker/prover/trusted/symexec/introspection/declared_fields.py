@@ -15,6 +15,8 @@ import sys
 from types import FunctionType
 from typing import Any, NamedTuple
 
+from .provenance import find_module, is_attrs_method, is_dataclass_method
+
 NO_DEFAULT = dataclasses.MISSING
 ATTRS_METADATA = {"__attrs_attrs__", "__attrs_props__", "__attrs_own_setattr__"}
 
@@ -64,7 +66,7 @@ def is_written_by_attrs(function: Any) -> bool:
     if not isinstance(function, FunctionType):
         return False
     is_compiled = function.__code__.co_filename.startswith("<attrs generated")
-    return is_compiled or function.__globals__.get("__name__") == "attr._make"
+    return is_compiled or find_module(function) == "attr._make"
 
 
 def is_frozen(kind: Any) -> bool:
@@ -85,6 +87,6 @@ def has_generated_equality(kind: Any) -> bool:
     """Return whether `==` compares the fields that are `in_equality`: the library wrote it for these very fields."""
     owner = next(base for base in kind.__mro__ if "__eq__" in vars(base))
     if is_attrs_class(kind):
-        return is_written_by_attrs(kind.__eq__) and vars(owner).get("__attrs_attrs__") is kind.__attrs_attrs__
-    is_generated = getattr(getattr(kind.__eq__, "__code__", None), "co_qualname", "").startswith("__create_fn__")
+        return is_attrs_method(owner, "__eq__") and vars(owner).get("__attrs_attrs__") is kind.__attrs_attrs__
+    is_generated = is_dataclass_method(owner, "__eq__")
     return is_generated and vars(owner).get("__dataclass_fields__") is getattr(kind, "__dataclass_fields__", ())

@@ -10,10 +10,11 @@ import builtins
 import inspect
 from collections.abc import Collection
 from contextlib import suppress
-from types import ModuleType, NoneType
+from types import ClassMethodDescriptorType, GenericAlias, ModuleType, NoneType
 from typing import Any
 
 from ..errors import Unsupported
+from .provenance import find_module
 
 _TYPE_SYNTAX = ast.Name | ast.Attribute | ast.Subscript | ast.BinOp | ast.Tuple | ast.List | ast.Constant
 _LIBRARIES = ("typing", "typing_extensions", "types", "abc", "enum", "numpy")
@@ -47,13 +48,21 @@ def _is_type(value: Any) -> bool:
     kind = type(value)
     if kind in (tuple, list):
         return all(map(_is_type, value))
-    if isinstance(value, type):
-        getter = getattr(inspect.getattr_static(value, "__class_getitem__", None), "__func__", None)
-        if inspect.isfunction(getter) and not _is_of_library(getter):
-            return False
+    if isinstance(value, type) and not _has_standard_subscript(value):
+        return False
     is_function = kind is type(len) or kind is type(_is_type)  # as in `f: callable`
     return kind in (type, ModuleType, NoneType, type(...), str, int, bool) or is_function or _is_of_library(kind)
 
 
+def _has_standard_subscript(kind: type) -> bool:
+    """Return whether the class has no `__class_getitem__`, or one of a built-in class or of `typing`."""
+    getter: Any = inspect.getattr_static(kind, "__class_getitem__", None)
+    if type(getter) is classmethod:
+        return getter.__func__ is GenericAlias or (
+            inspect.isfunction(getter.__func__) and _is_of_library(getter.__func__)
+        )
+    return getter is None or type(getter) is ClassMethodDescriptorType
+
+
 def _is_of_library(definition: Any) -> bool:
-    return str(definition.__module__).partition(".")[0] in _LIBRARIES
+    return find_module(definition).partition(".")[0] in _LIBRARIES

@@ -49,9 +49,11 @@ def call_logger_method(evaluator: Evaluator, method: str, args: list[Value], key
         if not (isinstance(level, Term) and level.sort == smt.INT) or evaluator.translation.uses_arrays:
             raise Unsupported("the level of a logging call may be no plain int", "call debug, info or warning")
         require_within(evaluator, level, magnitudes.text_limit())
-    if not args or isinstance(args[0], StarArgument) or keywords.keys() - LOGGING_KEYWORDS:
-        what = f"the logging call {method} lacks its message, or has the keyword `extra`"
-        raise Unsupported(what, 'write log.info("text %s", value)')
+    if unknown := keywords.keys() - LOGGING_KEYWORDS:
+        what = f"the logging call {method} has the keyword `{min(unknown)}`"
+        raise Unsupported(what, 'leave it out, and put the values into the message: log.info("from %s", sender)')
+    if not args or isinstance(args[0], StarArgument):
+        raise Unsupported(f"the logging call {method} lacks its message", 'write log.info("text %s", value)')
     template, *values = args
     if (type(template) is not str or "%(" in template) and any(map(_may_change_on_lookup, values)):
         raise Unsupported("a logging call may look up keys in its argument", 'write log.info("text %s", value)')

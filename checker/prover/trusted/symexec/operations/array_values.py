@@ -154,6 +154,10 @@ def to_index(evaluator: Evaluator, value: Value, use: str) -> Term:
 def require_no_boolean_arithmetic(evaluator: Evaluator, op: type[ast.operator], a: Value, b: Value) -> None:
     """Refuse `a op b` for two Booleans, and `-b` for one, in a model with arrays: for NumPy, True + True is True."""
     is_bool = [isinstance(x, Term) and x.sort == smt.BOOL for x in (a, b)]
+    untracked = [x for x in (a, b) if isinstance(x, sym.Untracked)]  # such a number may be a Boolean too
+    may_fail = op is ast.Sub and len(untracked) + sum(is_bool) + (a is smt.ZERO) == 2
+    if evaluator.translation.uses_arrays and untracked and may_fail:
+        raise untracked[-1].error()
     is_negation = op is ast.Sub and a is smt.ZERO and is_bool[1]
     if evaluator.translation.uses_arrays and op not in (ast.BitAnd, ast.BitOr) and (all(is_bool) or is_negation):
         raise Unsupported("Booleans, which may be NumPy's, are used in arithmetic", "put int(...) around them")

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import ast
 from collections import deque
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial, reduce
 from typing import TYPE_CHECKING
 
@@ -150,9 +150,20 @@ def _mutate_deque(evaluator: Evaluator, value: SymCollection, name: str, args: l
     raise _unsupported_method(value, name)
 
 
+@dataclass(frozen=True)
+class PlainInt:
+    """An argument `maxlen` that is known to be Python's int. A deque accepts none of NumPy's."""
+
+    number: Value
+
+
 def make_deque(evaluator: Evaluator, iterable: Value = EMPTY_TUPLE, /, maxlen: Value = None) -> Value:
     """Evaluate `deque(iterable, maxlen)`."""
     items = iterate(evaluator, iterable)
+    if isinstance(maxlen, PlainInt):
+        maxlen = maxlen.number
+    elif maxlen is not None and evaluator.translation.uses_arrays:
+        raise Unsupported("maxlen is a number that may be NumPy's", "write deque(maxlen=int(...))")
     # The formulas cannot express dropping the oldest item. So the result is an Untracked value: code may add to it, but
     # no step may depend on it.
     if maxlen is not None:  # such a deque can only be bookkeeping

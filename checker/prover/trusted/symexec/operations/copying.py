@@ -18,6 +18,7 @@ from ..values.heap import Sharing, find_sites, forget_origins
 from ..values.preconditions import require_data
 from .array_values import map_array
 from .dicts import default_value, is_defaultdict
+from .untracked import require_shallow
 
 if TYPE_CHECKING:
     from ..evaluator import Evaluator
@@ -41,6 +42,7 @@ def deep_copy(evaluator: Evaluator, value: Value, /) -> Value:
     if sym.is_array(value):  # the copy of a view is an array of its own
         return shallow_copy(evaluator, value)
     require_data(value, "copied")
+    require_shallow(evaluator.translation, value)
     if any(site.is_view and not sym.is_mutable(*site.initial.values()) for site in find_sites(value)):
         raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
     _, line = evaluator.location

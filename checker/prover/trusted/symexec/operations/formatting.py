@@ -119,13 +119,15 @@ def format_field(evaluator: Evaluator, value: Value, specification: str) -> Valu
     """Evaluate `format(value, specification)`. Only numbers and strings take a specification, such as ">3"."""
     # Try the specification on a sample of the same type. The format "c" is refused, since it fails for some numbers.
     sample = 0 if is_number(value) else "" if is_string(value) else None
-    is_risky = specification.endswith("c") or _LONG_NUMBER.search(specification)
+    is_risky = specification.endswith("c") or _LONG_NUMBER.search(specification) or not specification.isprintable()
     try:
         fits = not is_risky and format(sample, specification) is not None
     except (TypeError, ValueError):
         fits = False
     if not fits:
-        raise Unsupported(f"{sym.describe(value)} is formatted with :{specification}", "leave that part out")
+        raise Unsupported(
+            f"{sym.describe(value)} is formatted with :{repr(specification)[1:-1]}", "leave that part out"
+        )
     if specification.endswith(tuple("eEfFgG%")):
         require_within(evaluator, value, magnitudes.FLOAT)
     return evaluator.format_values([value])
@@ -173,7 +175,7 @@ def format_with_percent(evaluator: Evaluator, template: str, operand: Value) -> 
         values = operand.items
     elif not is_compound or sym.is_a(operand, list, *sym.SETS):
         values = (operand,)
-    conversions = [one[1] for one in re.finditer(r"%%|%-?\d{0,4}(.?)", template) if one[0] != "%%"]
+    conversions = [one[1] for one in re.finditer(r"%%|%-?[0-9]{0,4}(.?)", template) if one[0] != "%%"]
     fits = values is not None and len(values) == len(conversions)
     for conversion, value in zip(conversions, values or (), strict=False):
         fits = fits and (conversion in ("s", "r") or (conversion == "d" and is_number(value)))

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from precede.models import Step
 from .. import values as sym
 from ..errors import Unsupported
-from ..introspection.classes import field_names, keyed_record, user_method
+from ..introspection.classes import field_names, keyed_record, require_ordinary_fields, user_method
 from ..introspection.declared_fields import NO_DEFAULT, DeclaredField, declared_fields, declares_fields, is_attrs_class
 from ..values import SymTuple, Value
 from ..values.constants import to_symbolic
@@ -113,6 +113,7 @@ def replace_tuple_fields(record: Value, /, **changes: Value) -> SymTuple:
 
 def make_keyed_record(fields: dict[str, Value], real: type = dict) -> SymTuple:
     """Build a dict whose keys are fixed strings, or a SimpleNamespace."""
+    require_ordinary_fields("a SimpleNamespace", () if issubclass(real, dict) else fields)
     return SymTuple(keyed_record(names := tuple(sorted(fields)), real), tuple(fields[name] for name in names))
 
 

@@ -8,9 +8,9 @@ Nothing is known of an `Untracked` value but its class. So it accepts only opera
 is untracked again. After any other use, the translation starts again with that field tracked (see
 `translation.bookkeeping`).
 
-Two operations cannot fail only under a *guarantee* about the contents. `counts.get(k, 0) + 1` needs that all values are
-numbers, and printing needs that no item has formatting code of its own. A field is tracked if some code needs a
-guarantee that other code breaks.
+Some operations cannot fail only under a *guarantee* about the contents. `counts.get(k, 0) + 1` needs that all values
+are numbers, and printing needs that no item has formatting code of its own. Printing and deep copies are recursive, so
+they need a bounded nesting. A field is tracked if some code needs a guarantee that other code breaks.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from .. import magnitudes
 from .. import values as sym
 from ..context import Translation
 from ..errors import FieldIsUsed
-from ..introspection.classes import has_own_formatting
+from ..introspection.classes import field_names, has_own_formatting
 from ..values import SymCollection, SymTuple, Untracked, Value, components
 from ..values.preconditions import is_number, require_data, require_hashable
 from .formatting import is_plainly_formatted
@@ -39,6 +39,7 @@ if TYPE_CHECKING:
 _IMMUTABLE = (int, object, tuple, frozenset)
 """The kinds of untracked values whose replacement by a tracked value can share no object with it."""
 _ONLY_NUMBERS, _PRINTABLE = "all values are numbers", "formatting runs no code of the model"
+_SHALLOW = "the nesting is bounded"
 
 
 def call_untracked_method(
@@ -116,16 +117,24 @@ def _note_stored(translation: Translation, target: Untracked, item: Value) -> No
             _note_guarantee(translation, target, breaks=_PRINTABLE)
         if sym.is_mutable(part) and sym.origins_of(part):
             _note_alias(translation, target)
+            if part.kind in translation.bookkeeping.hosts:  # it may join the state, and then store the next one
+                _note_guarantee(translation, target, breaks=_SHALLOW)
 
 
 def is_printable(part: Value) -> bool:
     """Return whether formatting this part of a value, apart from the parts inside it, runs no code of the model."""
     if isinstance(part, str | sym.SymString):
         members = [word.member for word in sym.possible_words(part) if isinstance(word, sym.EnumWord)]
-        return all(type(one.value) in (int, str) and not has_own_formatting(type(one)) for one in members)
+        return all(_is_printable_constant(one.value) and not has_own_formatting(type(one)) for one in members)
     if isinstance(part, SymTuple):
         return not has_own_formatting(part.kind)
     return not isinstance(part, SymCollection) or is_plainly_formatted(part)
+
+
+def _is_printable_constant(value: object) -> bool:
+    if type(value) is int:
+        return abs(value) <= magnitudes.text_limit().largest
+    return type(value) is str and value.isprintable()
 
 
 def combine_untracked(translation: Translation, op: type[ast.operator], a: Value, b: Value) -> Untracked | None:
@@ -156,10 +165,18 @@ def format_untracked(evaluator: Evaluator, value: Untracked) -> None:
     """Record what formatting an untracked value relies on."""
     require_within(evaluator, value, magnitudes.text_limit())
     _note_guarantee(evaluator.translation, value, needs="" if value.kind is int else _PRINTABLE)
+    require_shallow(evaluator.translation, value)
 
 
-def note_written(translation: Translation, value: Value) -> None:
-    """Record that a value is stored in a tracked object.
+def require_shallow(translation: Translation, value: Value) -> None:
+    """Record that the value is traversed by recursion, which fails if an untracked part nests deeper with each step."""
+    for part in components(value):
+        if isinstance(part, Untracked):
+            _note_guarantee(translation, part, needs=_SHALLOW)
+
+
+def note_written(translation: Translation, target: Value, value: Value) -> None:
+    """Record that a value is stored in the tracked object `target`, as a field or as its contents.
 
     An untracked field may hold that same object, so the value counts as stored in such fields too.
     """
@@ -168,18 +185,21 @@ def note_written(translation: Translation, value: Value) -> None:
         return
     holders = frozenset(bookkeeping.aliased - bookkeeping.used)
     if not all(map(is_printable, components(value))):
-        bookkeeping.stores_unprintable = True
-        if holders:
-            _note_guarantee(translation, Untracked(object, holders), breaks=_PRINTABLE)
+        bookkeeping.broken_by_writes.add(_PRINTABLE)
+    is_field = isinstance(target, SymTuple) and field_names(target.kind)
+    if any(sym.is_mutable(part) for part in components(value) if is_field or part is not value):
+        bookkeeping.broken_by_writes.add(_SHALLOW)  # the next step may write into that part, and so on
     if holders:
+        for guarantee in bookkeeping.broken_by_writes:
+            _note_guarantee(translation, Untracked(object, holders), breaks=guarantee)
         translation.magnitudes.note_stored(magnitudes.UNTRACKED, *components(value))
 
 
 def _note_alias(translation: Translation, value: Untracked) -> None:
     """Record that the value holds an object which the model can still change under another name."""
     translation.bookkeeping.aliased |= value.fields
-    if translation.bookkeeping.stores_unprintable or not value.fields:
-        _note_guarantee(translation, value, breaks=_PRINTABLE)
+    for guarantee in translation.bookkeeping.broken_by_writes if value.fields else (_PRINTABLE,):
+        _note_guarantee(translation, value, breaks=guarantee)
 
 
 def _note_guarantee(translation: Translation, value: Untracked, *, needs: str = "", breaks: str = "") -> None:

@@ -29,7 +29,7 @@ from ..introspection.none_tests import is_never_none, is_only_tested_for_none
 from ..introspection.type_expressions import require_plain_type
 from ..operations.array_values import Span, to_index
 from ..operations.arrays import compare_arrays, invert_mask
-from ..operations.collection_methods import APPENDING_METHODS, MUTATING_METHODS
+from ..operations.collection_methods import APPENDING_METHODS, MUTATING_METHODS, PlainInt
 from ..operations.dicts import merge_dicts, to_dict
 from ..operations.formatting import format_field
 from ..operations.iteration import ONLY_ONE, iterate, to_set
@@ -255,12 +255,16 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
     # In `list(generator())` Python runs the generator at once, so the generator may change objects.
     if (function is list or function is tuple) and len(node.args) == 1:
         evaluator.consumed_calls.add(node.args[0])
+    if function is print and any(keyword.arg == "file" for keyword in node.keywords):
+        raise Unsupported("print has the keyword `file`", "leave it out, or write logging.warning(...)")
     args = _evaluate_arguments(evaluator, node.args)
     keywords = {str(keyword.arg): evaluator.evaluate(keyword.value) for keyword in node.keywords}
     evaluator.consumed_function = getattr(function, "function", function) if node in evaluator.consumed_calls else None
     evaluator.consumed_calls.discard(node)
     # A later argument may have changed the object of an earlier one, so all are read again.
     args, keywords = list(map(evaluator.resolve, args)), {k: evaluator.resolve(x) for k, x in keywords.items()}
+    if function is deque and any(x.arg == "maxlen" and _is_plain_int(evaluator, x.value) for x in node.keywords):
+        keywords["maxlen"] = PlainInt(keywords["maxlen"])
     first_obligation = len(evaluator.obligations)
     result = evaluator.call(function, args, keywords)
     # `next` on items of unknown order requires that there is only one. That obligation is dropped if the code only
@@ -269,6 +273,16 @@ def _evaluate_call(evaluator: Evaluator, node: ast.Call) -> Value:
         added = evaluator.obligations[first_obligation:]
         evaluator.obligations[first_obligation:] = [one for one in added if one.text != ONLY_ONE]
     return result
+
+
+def _is_plain_int(evaluator: Evaluator, node: ast.expr) -> bool:
+    """Return whether the expression is written as a whole number or as `int(...)`, and so is none of NumPy's."""
+    match node:
+        case ast.Constant(int()):
+            return True
+        case ast.Call(ast.Name(name)):
+            return look_up_name(evaluator, name) is int
+    return False
 
 
 def _only_asks_for_existence(evaluator: Evaluator, node: ast.Call, args: list[Value]) -> bool:

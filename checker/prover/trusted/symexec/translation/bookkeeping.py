@@ -12,7 +12,8 @@ with that field tracked. So the fields that remain untracked have no influence o
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import TypeVar
 
@@ -46,6 +47,15 @@ def run_translation(translate: Callable[[Translation], Result]) -> Result:
             translation.bookkeeping.used |= error.fields
 
 
+@contextmanager
+def continuing(translation: Translation) -> Iterator[None]:
+    """Apply the checks of a finished translation to the further code that the block translates, such as a property."""
+    translation.magnitudes.forget_uses()
+    with translation.activated():
+        yield
+        _require_small_numbers(translation)
+
+
 def _require_small_numbers(translation: Translation) -> None:
     """Raise Unsupported if the code uses a number that may be too large; FieldIsUsed if only tracking can tell."""
     bookkeeping = translation.bookkeeping
@@ -65,6 +75,8 @@ def untrack_initial(translation: Translation, state: Value, path: str) -> Value:
     def visit(value: Value, at: str) -> Value:
         if isinstance(value, SymTuple) and (names := field_names(value.kind)):
             items = tuple(visit(item, f"{at}.{name}") for name, item in zip(names, value.items, strict=True))
+            if any(isinstance(part, Untracked) for part in items):
+                known.hosts.add(value.kind)
             return sym.with_origins(SymTuple(value.kind, items), value.origins)
         if at == path or at in known.used or at in shared or (kind := _initial_kind(value)) is None:
             return value

@@ -22,6 +22,7 @@ from ...smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term, group
 from ..context import active_translation
 from ..errors import Unsupported
 from ..introspection.declared_fields import declared_fields, has_generated_equality
+from ..introspection.provenance import find_module
 from .representation import (
     SETS,
     Branch,
@@ -246,7 +247,7 @@ def _sequences_equal(a: Value, b: Value) -> Term | None:
 def compares_fields(record: SymTuple) -> bool:
     """Return whether two records of this class are equal exactly if all their attributes are."""
     kind = record.kind
-    if issubclass(kind, tuple | list | KeyedRecord) or kind.__module__.startswith("precede.checker."):
+    if issubclass(kind, tuple | list | KeyedRecord) or find_module(kind).startswith("precede.checker."):
         return True
     declared = declared_fields(kind)  # the record may have no further attribute
     return has_generated_equality(kind) and len(declared) == len(record.items) and all(x.in_equality for x in declared)

@@ -27,6 +27,7 @@ from ...smt import terms as smt
 from ...smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term
 from ..errors import FieldIsUsed, Unsupported
 from ..introspection.declared_fields import is_frozen
+from ..introspection.provenance import find_module
 from .strings import SymString
 
 Value = Any
@@ -234,7 +235,7 @@ def is_mutable(value: Value) -> bool:
         return False
     if value.kind in MUTABLE_COLLECTIONS or isinstance(value, SymCollection):
         return value.kind in MUTABLE_COLLECTIONS
-    is_internal = value.kind is object or getattr(value.kind, "__module__", "").startswith("precede.checker.")
+    is_internal = value.kind is object or find_module(value.kind).startswith("precede.checker.")
     return issubclass(value.kind, KeyedRecord) or not (
         is_frozen(value.kind) or is_internal or issubclass(value.kind, tuple)
     )

@@ -1,0 +1,116 @@
+"""Recognises the code of the standard library, and the methods that `namedtuple`, `dataclass` and attrs generate.
+
+Names prove nothing: `make_dataclass` gives a user's class the `__module__` "types", `functools.wraps` copies names, and
+a method can be assigned to another class. So a definition is recognised by identity. A generated method has no
+identity, so it is compared with the one that its library generates for a new class with the same fields, a *twin*.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import sys
+from functools import cache
+from types import FunctionType
+from typing import Any
+
+_IMMUTABLE_TYPE = 1 << 8
+"""The flag `Py_TPFLAGS_IMMUTABLETYPE`, which no class that is written in Python has."""
+
+
+def is_written_in_c(kind: type) -> bool:
+    """Return whether this is a built-in class, or one of an extension module, whose methods cannot be replaced."""
+    return bool(kind.__flags__ & _IMMUTABLE_TYPE)
+
+
+def find_module(definition: Any) -> str:
+    """Return the name of the module that really defines this function or class; "" if there is none."""
+    if isinstance(definition, FunctionType):
+        name = str(definition.__globals__.get("__name__"))
+        return name if getattr(sys.modules.get(name), "__dict__", None) is definition.__globals__ else ""
+    if not isinstance(definition, type):
+        return ""
+    name = str(definition.__module__)
+    members = getattr(sys.modules.get(name), "__dict__", {})
+    return name if is_written_in_c(definition) or members.get(definition.__name__) is definition else ""
+
+
+def is_tuple_method(owner: Any, name: str) -> bool:
+    """Return whether `namedtuple` wrote this method of the class, for the fields of the class."""
+    if not issubclass(owner, tuple) or "_fields" not in vars(owner):
+        return False
+    function, expected = _own_function(owner, name), _own_function(_tuple_twin(tuple(owner._fields)), name)
+    if not _have_same_code(function, expected) or _closure(function) != _closure(expected):
+        return False
+    return name != "__new__" or function.__globals__.get("_tuple_new") is tuple.__new__
+
+
+def is_dataclass_method(owner: Any, name: str) -> bool:
+    """Return whether `dataclass` wrote this method of the class, for the fields of the class."""
+    if "__dataclass_fields__" not in vars(owner) or (function := _own_function(owner, name)) is None:
+        return False
+    expected = _own_function(_dataclass_twin(owner), name)
+    if not _have_same_code(function, expected):
+        return False
+    if name == "__repr__":  # so far, only its guard against recursion was compared
+        return _have_same_code(_closure(function).get("user_function"), _closure(expected)["user_function"])
+    return name != "__hash__" or "hash" not in function.__globals__  # it looks up `hash` in the user's module
+
+
+def is_attrs_method(owner: Any, name: str) -> bool:
+    """Return whether this `__repr__` or `__eq__` of the class is the one that attrs writes for its fields."""
+    if "__attrs_attrs__" not in vars(owner):
+        return False
+    return _have_same_code(_own_function(owner, name), _own_function(_attrs_twin(owner), name))
+
+
+@cache
+def _tuple_twin(names: tuple[str, ...]) -> type:
+    return collections.namedtuple("Twin", names, rename=True)
+
+
+@cache
+def _dataclass_twin(kind: Any) -> type:
+    options = {name: getattr(kind.__dataclass_params__, name) for name in ("eq", "order", "unsafe_hash", "frozen")}
+    fields = [(one.name, object, _copy_field(one)) for one in dataclasses.fields(kind)]
+    namespace = {"__post_init__": None} if hasattr(kind, "__post_init__") else {}
+    options["slots"] = "__slots__" in vars(kind)
+    try:
+        return dataclasses.make_dataclass("Twin", fields, namespace=namespace, **options)
+    except (TypeError, ValueError):  # the fields were changed after the class was defined, so no method fits them
+        return object
+
+
+def _copy_field(field: dataclasses.Field[Any]) -> Any:
+    """Return a field with the same options. Its default is None, so that no code of the model runs."""
+    options = {name: getattr(field, name) for name in ("init", "repr", "hash", "compare", "kw_only")}
+    if field.default is not dataclasses.MISSING:
+        return dataclasses.field(default=None, **options)
+    factory: Any = field.default_factory
+    return dataclasses.field(default_factory=factory, **options)
+
+
+@cache
+def _attrs_twin(kind: Any) -> Any:
+    attr = sys.modules["attr"]
+    fields = {one.name: attr.ib(repr=one.repr, eq=one.eq_key or one.eq) for one in kind.__attrs_attrs__}
+    return attr.make_class("Twin", fields, init=False)
+
+
+def _own_function(owner: type, name: str) -> Any:
+    """Return the function that the class itself has under this name; None if it has none."""
+    member: Any = vars(owner).get(name)
+    function = member.__func__ if type(member) in (staticmethod, classmethod) else member
+    return function if isinstance(function, FunctionType) else None
+
+
+def _closure(function: FunctionType) -> dict[str, Any]:
+    cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+    return {name: cell.cell_contents for name, cell in cells}
+
+
+def _have_same_code(a: object, b: object) -> bool:
+    if not (isinstance(a, FunctionType) and isinstance(b, FunctionType)):
+        return False
+    parts = ("co_code", "co_consts", "co_names", "co_varnames", "co_freevars")
+    return all(getattr(a.__code__, part) == getattr(b.__code__, part) for part in parts)
