@@ -1,4 +1,4 @@
-"""Formats the result of `precede prove MODEL` (outcome.py) for the terminal.
+"""Formats the result of `precede prove MODEL` (record.py) for the terminal.
 
 A violation is shown with its counterexample. Otherwise the report has, in this order: the scope of the theorem and the
 verdict on each property; the hypotheses; the invariant; what the proof trusts; the long test runs; and, if something is
@@ -8,7 +8,6 @@ not proved, advice on what to try next.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from rich.text import Text
 
@@ -25,9 +24,7 @@ from ..trusted.assumptions import (
 )
 from ..trusted.symexec.translation.model_interface import CONTROL, SIGNAL, STATE
 from ..trusted.theories.theory import LIVENESS, REQUIRED, SYSTEM, Conjunct
-
-if TYPE_CHECKING:
-    from .outcome import Outcome
+from .record import ProofRecord
 
 HEADINGS = {
     STATE: 'at every process ("known" messages are those in its causal past)',
@@ -55,7 +52,7 @@ def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str
             yield f"  {note}"
 
 
-def format_report(outcome: Outcome) -> Iterator[str | Text]:
+def format_report(outcome: ProofRecord) -> Iterator[str | Text]:
     """Yield the report for the terminal."""
     loaded = outcome.question.calls.loaded
     details = [loaded.model.title, readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
@@ -81,7 +78,7 @@ def format_report(outcome: Outcome) -> Iterator[str | Text]:
             yield from _format_advice(outcome)
 
 
-def _format_long_violation(outcome: Outcome, long_runs: LongRuns) -> Iterator[str | Text]:
+def _format_long_violation(outcome: ProofRecord, long_runs: LongRuns) -> Iterator[str | Text]:
     for name, violation in long_runs.violations.items():
         run = long_runs.find_run(name)
         yield f"violated: {name}; in a long run ({run.workload}) of {run}"
@@ -97,7 +94,7 @@ def _format_long_violation(outcome: Outcome, long_runs: LongRuns) -> Iterator[st
         yield from _format_property_table(outcome)
 
 
-def _format_verdicts(outcome: Outcome) -> Iterator[str | Text]:
+def _format_verdicts(outcome: ProofRecord) -> Iterator[str | Text]:
     """Yield the scope of the theorem with the verdict on each property, or the unsupported code."""
     bounds = outcome.question.bounds
     if outcome.outside:
@@ -119,13 +116,13 @@ def _format_verdicts(outcome: Outcome) -> Iterator[str | Text]:
         yield f"\nincomplete: {outcome.stopped}"
 
 
-def _format_property_table(outcome: Outcome) -> list[Text]:
+def _format_property_table(outcome: ProofRecord) -> list[Text]:
     reasons = {name: outcome.why_unproved(name) for name in outcome.names if name not in outcome.violated}
     reasons |= dict.fromkeys(outcome.only_for_copies, "of copies; signals are skipped, as it cannot be applied to them")
     return format_table([name, verdict, reasons.get(name) or ""] for name, verdict in outcome.verdicts.items())
 
 
-def _format_hypotheses(outcome: Outcome) -> Iterator[str]:
+def _format_hypotheses(outcome: ProofRecord) -> Iterator[str]:
     if outcome.hypotheses:
         yield "\nhypotheses (assumed, not proved)"
     live = " and ".join(name for name in LIVENESS if name in outcome.proved)
@@ -133,7 +130,7 @@ def _format_hypotheses(outcome: Outcome) -> Iterator[str]:
         yield f"  {text}" if text in GENERAL_HYPOTHESES else f"  for {live}: {text}"
 
 
-def _format_trusted_base(outcome: Outcome) -> Iterator[str]:
+def _format_trusted_base(outcome: ProofRecord) -> Iterator[str]:
     bounds = outcome.question.bounds
     yield "\nwhat the proof rests on"
     caveat = f"; for {outcome.hard}, other seeds hit the resource limit" if outcome.hard else ""
@@ -153,13 +150,13 @@ def _format_trusted_base(outcome: Outcome) -> Iterator[str]:
     yield f"  not mechanised: {'; '.join(text for text in outcome.on_paper if text not in outcome.hypotheses)}"
 
 
-def _format_long_runs(outcome: Outcome) -> Iterator[str]:
+def _format_long_runs(outcome: ProofRecord) -> Iterator[str]:
     if outcome.long_runs:
         yield "\nlong runs of the Python model, without Z3, found no violation"
         yield from (f"  {line}" for line in outcome.long_runs.lines())
 
 
-def _format_advice(outcome: Outcome) -> Iterator[str]:
+def _format_advice(outcome: ProofRecord) -> Iterator[str]:
     if outcome.lost:
         yield "\nguesses that held in the sampled runs, and could not be proved; the first often points to a bug"
         for conjunct, step in list(outcome.lost.items())[:MAX_LOST_SHOWN]:

@@ -63,7 +63,8 @@ from .base.houdini import InvariantSearch
 from .base.sampling import Samples
 from .base.strategy import Strategy
 from .order_free import OrderFreeStrategy
-from .outcome import NEEDS_CAUSAL_ORDER, Outcome
+from .outcome import Outcome
+from .record import NEEDS_CAUSAL_ORDER
 from .report import INTERNAL_ERROR
 from .strategies import choose_strategies
 

@@ -57,7 +57,7 @@ from .axioms import (
     Transition,
     has_destination,
 )
-from .delivery_conditions import generate_delivery_conditions
+from .delivery_conditions import ModelSummary, generate_delivery_conditions
 from .loop_conditions import (
     CallCondition,
     StepCondition,
@@ -110,7 +110,16 @@ class NetworkConditions(Theory):
         if self.traffic.second_copies:
             self.goals["Delivery"] = self.liveness_conditions("Delivery", bounds.without_faults())
         else:
-            self.goals["Delivery"] = [*map(self._build, generate_delivery_conditions(self)), *self._loop_conditions]
+            summary = ModelSummary(
+                protocol=protocol,
+                steps=list(self.steps),
+                is_fifo=self.is_fifo,
+                transmits_at_once=self.is_prompt,
+                delivers_by_loops=self.delivers_by_loops,
+                loops_blocked=self.loops_blocked,
+                globalise=self.globalise,
+            )
+            self.goals["Delivery"] = [*map(self._build, generate_delivery_conditions(summary)), *self._loop_conditions]
         sends = [step for step in self.steps if step.handler.name == "send"]
         self.vacuity_checks = [
             [self._step_condition(step, (), smt.FALSE, "no send happens") for step in sends],

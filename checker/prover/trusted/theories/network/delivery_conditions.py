@@ -1,35 +1,41 @@
-"""The verification conditions of Delivery, for a model with buffers, relays or signals that sends each copy once.
+"""Lists the formulas that Z3 must prove to show that every message is delivered in the end (the property Delivery).
 
-Delivery says that every message is delivered in the end. Take a fair run with finitely many sends, in which copies
-therefore stop moving at some time. Suppose that some are undelivered then, and take one whose whole causal past is
-delivered. The conditions exclude each place where it could be stuck:
+It is for algorithms that transmit a message once to each destination, but may hold it back: in a buffer of the sender,
+which waits for an acknowledgement, or in a buffer of the receiver, which waits for an earlier message. The packet that
+takes a message to one destination is a *copy*; a control message, such as an acknowledgement, is a *signal*.
 
-- In transit: `receive` accepts it, so by fairness it moves. (With relays, `receive` must accept every copy.)
-- In a buffer of its sender or receiver: a signal is in transit, or that process can take an internal step. But signals
-  die out, and each internal step moves a copy or is the last one.
+The argument is by contradiction. Take a fair run with finitely many sends. From some time on, no copy moves any more.
+If some are undelivered then, take an earliest one: all messages that causally precede it are delivered. It is stuck in
+one of two places, and the conditions of this file exclude both:
 
-Signals must never wait, except in a model with loops on unordered channels: there, one must be acceptable. Z3 proves
-the conditions; the argument that joins them is not mechanised. conditions.py adds the hypotheses of each call.
+- In a channel. But the method `receive` accepts it, so by fairness it is received.
+- In a buffer of its sender or receiver. But then some step is still possible: that process can run its method
+  `internal`, or a signal is on its way. Only finitely many such steps happen, so this cannot last for ever.
 
-Terms:
+Z3 proves the single conditions; the argument that joins them is not mechanised. The caller, conditions.py, adds the
+invariant and the facts about the channels to the hypotheses of each condition.
 
-- k.t is message number t of process k.
-- ME is the process that takes the step.
-- A *copy* is a message on its way to one destination. The copy of a step is message NUMBER of process SENDER.
-- A *signal* is a control message, such as an acknowledgement.
-- A `Handler` is a method of the model as formulas. Each of its *moves* is a guarded command: a guard, new values
-  (`cells`), transmissions and deliveries.
+How to read the code:
+
+- A `Handler` is one method of the algorithm as formulas. `enabled` says when it can run; a packet that `receive` does
+  not accept waits in its channel. Each of its `moves` is one possible outcome, with a `guard` that says when it occurs.
+- `CallCondition(handler, assumed, goal, text)` says: whenever the method is called, `assumed` implies `goal`. The text
+  is for the user. With `has_copy`, the call concerns a copy to the running process that is not yet delivered.
+- ME is the running process, and the copy in question has message NUMBER of process SENDER.
+- (k, t, d) is any copy: message number t of process k, for the destination d. DEST(k, t, d) says that the copy exists,
+  TRANSMITTED that it has left k, and ARRIVED that d has received it.
+- CLOCK(sender, number, k) counts the messages of k that precede a message, and KNOWN(d, k) those in the past of d.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from graphlib import CycleError, TopologicalSorter
-from typing import TYPE_CHECKING
+from typing import NamedTuple
 
 from ...smt import terms as smt
 from ...smt.terms import DEST, Term, and_, exists, forall, implies, not_, or_
-from ...symexec.translation.handlers import Handler
+from ...symexec.translation.handlers import Handler, SymbolicProtocol
 from ...symexec.translation.model_interface import ME, NUMBER, SENDER, SIGNAL, TO
 from ..base.axioms import CLOCK, d, k, t
 from . import axioms as network
@@ -38,6 +44,7 @@ from .axioms import (
     HELD,
     KNOWN,
     TRANSMITTED,
+    Transition,
     has_destination,
     moves_message,
 )
@@ -49,74 +56,98 @@ from .loop_conditions import (
     timer_conditions,
 )
 
-if TYPE_CHECKING:
-    from .conditions import NetworkConditions
-
 NEXT_MESSAGE = "a message whose predecessors are delivered "
+"""The start of the text of each condition about an earliest undelivered message."""
 
 
-def generate_delivery_conditions(theory: NetworkConditions) -> Iterator[CallCondition | StepCondition]:
+class ModelSummary(NamedTuple):
+    """The algorithm as formulas, with the facts about it that decide which conditions are needed."""
+
+    protocol: SymbolicProtocol
+    """Its methods. `relays` says that a process may forward the messages of others, and `is_stepwise` that each
+    iteration of a loop over a buffer counts as a step of its own."""
+    steps: Sequence[Transition]
+    """All moves of all methods, each split into the case that delivers a message and the case that does not."""
+    is_fifo: bool
+    """Whether the channels keep packets in order."""
+    transmits_at_once: bool
+    """Whether `send` itself transmits all copies, so that none is forwarded or waits at its sender."""
+    delivers_by_loops: bool
+    """Whether loops empty the receiver's buffer. loop_conditions.py then shows that no message is stuck in it."""
+    loops_blocked: Sequence[Term]
+    """Formulas, proved elsewhere, which say that between two calls no loop of the algorithm could continue."""
+    globalise: Callable[[Term], Term]
+    """Rewrites a formula about the variables of ME, such as V(k), with those of all processes, such as V(ME, k)."""
+
+
+def generate_delivery_conditions(model: ModelSummary) -> Iterator[CallCondition | StepCondition]:
     """Yield the conditions of Delivery, apart from those about loops."""
-    protocol = theory.protocol
+    protocol = model.protocol
     receive = protocol.handler("receive")
     signal_handlers = [handler for handler in protocol.handlers if handler.name == SIGNAL]
-    delivers_late = any(step.delivers and step.handler is not receive for step in theory.steps)
-    has_buffers = delivers_late or not theory.is_prompt
-    signals_may_wait = protocol.is_stepwise and not theory.is_fifo
+    delivers_late = any(step.delivers and step.handler is not receive for step in model.steps)
+    has_buffers = delivers_late or not model.transmits_at_once
+    # Usually a signal must be accepted at once. Here it is enough that some signal in transit can be accepted.
+    signals_may_wait = protocol.is_stepwise and not model.is_fifo
     progress = smt.FALSE
     if has_buffers:
-        progress = _can_progress(theory, signal_handlers, signals_may_wait)
-        yield from _internal_steps_cease_conditions(theory)
-    if (has_buffers or theory.is_fifo) and not signals_may_wait:
+        progress = _can_progress(model, signal_handlers, signals_may_wait)
+        yield from _internal_steps_cease_conditions(model)
+    if (has_buffers or model.is_fifo) and not signals_may_wait:
         for handler in signal_handlers:
             yield CallCondition(handler, [], handler.enabled, "a signal never waits")
-    may_block_channel = theory.is_fifo and (not theory.is_prompt or (has_buffers and signal_handlers))
+    # A copy that waits in a FIFO channel may hold up an earlier message, or a signal, that was transmitted after it.
+    may_block_channel = model.is_fifo and (not model.transmits_at_once or (has_buffers and signal_handlers))
     if protocol.relays or may_block_channel:
         yield CallCondition(receive, [], receive.enabled, "a copy never waits in its channel")
-    yield from _not_stuck_conditions(theory, progress)
+    yield from _not_stuck_conditions(model, progress)
 
 
-def _not_stuck_conditions(theory: NetworkConditions, progress: Term) -> Iterator[CallCondition]:
-    """Yield the conditions that a message whose past is delivered is stuck in no channel and in no buffer."""
-    receive = theory.protocol.handler("receive")
-    internal = theory.protocol.handler("internal")
+def _not_stuck_conditions(model: ModelSummary, progress: Term) -> Iterator[CallCondition]:
+    """Yield the conditions that a message whose past is delivered is stuck in no channel and in no buffer.
+
+    `progress` is the formula of `_can_progress`, or false if the algorithm has no buffers.
+    """
+    receive = model.protocol.handler("receive")
+    internal = model.protocol.handler("internal")
     is_predecessor = and_(DEST(k, t, d), smt.le(t, CLOCK(SENDER, NUMBER, k)))
     past_delivered = forall([k, t, d], implies(is_predecessor, smt.le(t, KNOWN(d, k))))
-    is_next = [past_delivered, network.DELIVERABLE]
+    is_next = [past_delivered, network.DELIVERABLE]  # DELIVERABLE: causal order allows ME to deliver the copy
     yield CallCondition(receive, is_next, receive.enabled, NEXT_MESSAGE + "is received", has_copy=True)
-    if not theory.delivers_by_loops:
-        at_receiver = [*is_next, HELD, *theory.loops_blocked]
-        yield CallCondition(internal, at_receiver, progress, NEXT_MESSAGE + "leaves the receiver's buffer", True)
-    at_sender = [
+    if not model.delivers_by_loops:
+        at_receiver = [*is_next, HELD, *model.loops_blocked]  # HELD: the copy has arrived, but is not delivered
+        text = NEXT_MESSAGE + "leaves the receiver's buffer"
+        yield CallCondition(internal, at_receiver, progress, text, has_copy=True)
+    at_sender = [  # here ME is the sender, and its copy to the process TO has not left
         smt.substitute(past_delivered, {SENDER: ME}),
         network.sent(ME, NUMBER, TO),
         not_(TRANSMITTED(ME, NUMBER, TO)),
-        *theory.loops_blocked,
+        *model.loops_blocked,
     ]
     yield CallCondition(internal, at_sender, progress, NEXT_MESSAGE + "is transmitted")
 
 
-def _can_progress(theory: NetworkConditions, signal_handlers: list[Handler], signals_may_wait: bool) -> Term:
+def _can_progress(model: ModelSummary, signal_handlers: list[Handler], signals_may_wait: bool) -> Term:
     """Return the formula "a step is possible that cannot be repeated for ever", which excludes being stuck."""
-    protocol = theory.protocol
+    protocol = model.protocol
     ways = [protocol.handler("internal").enabled]
     if _signals_die_out(signal_handlers):
-        for kind, handler in enumerate(signal_handlers):
+        for kind, handler in enumerate(signal_handlers):  # each type of signal has a number, and its own handler
             if signals_may_wait:
-                ways.append(exists([ME], theory.globalise(can_receive_signal(protocol, handler))))
+                ways.append(exists([ME], model.globalise(can_receive_signal(protocol, handler))))
             else:
-                in_transit = network.signal_symbols(protocol, kind).one
-                ways.append(exists(in_transit.axes, in_transit(*in_transit.axes)))
-    if protocol.relays:
+                in_transit = network.signal_symbols(protocol, kind).one  # the predicate "such a signal is in transit"
+                ways.append(exists(in_transit.axes, in_transit(*in_transit.axes)))  # axes: its parameters
+    if protocol.relays:  # any copy in transit will be received, and may then be forwarded
         ways.append(exists([k, t, d], and_(TRANSMITTED(k, t, d), not_(ARRIVED(k, t, d)))))
     return or_(*ways)
 
 
-def _internal_steps_cease_conditions(theory: NetworkConditions) -> Iterator[CallCondition | StepCondition]:
+def _internal_steps_cease_conditions(model: ModelSummary) -> Iterator[CallCondition | StepCondition]:
     """Yield the conditions that a run with finitely many sends has finitely many internal steps."""
-    protocol = theory.protocol
-    if protocol.is_stepwise and has_timer(protocol):
-        yield from timer_conditions(protocol, theory.steps)
+    protocol = model.protocol
+    if protocol.is_stepwise and has_timer(protocol):  # some internal step moves no message, as a timeout does
+        yield from timer_conditions(protocol, model.steps)
         return
     internal = protocol.handler("internal")
     for move in internal.moves:
@@ -127,6 +158,7 @@ def _internal_steps_cease_conditions(theory: NetworkConditions) -> Iterator[Call
 
 def _signals_die_out(handlers: Sequence[Handler]) -> bool:
     """Return whether no signal causes another of its kind, not even through signals of other kinds."""
+    # By kind of signal, the moves of its handler and of the loop that the handler may enter.
     moves = {
         handler.kind: [*handler.moves, *(x for move in handler.moves if move.next_loop for x in move.next_loop.moves)]
         for handler in handlers

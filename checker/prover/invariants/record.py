@@ -1,0 +1,156 @@
+"""The record of an attempt to prove a model correct: what was proved, with which invariant, and how it was tested.
+
+theorem.py fills the record in, stage by stage. report.py formats it as text, and outcome.py as JSON.
+
+The verdict is "proved", "violated" (with a counterexample), "open" (neither), or "outside the subset" (the prover
+cannot translate the model's Python code). A proof is an inductive invariant, a list of conjuncts, whose verification
+conditions Z3 has proved.
+
+Terms:
+
+- A *copy* is a message on its way to one destination.
+- A *signal* is a control message, such as an acknowledgement.
+- A *hint* is a candidate for the invariant that the user has written.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import property_name
+from precede.checker.core.result import SendingReport
+from precede.checker.core.trace import Trace
+from precede.checker.support.errors import VIOLATED
+from precede.checker.support.verdicts import Verdict, verdict_exit_code
+from ..long_runs.result import LongRuns
+from ..smtlib import Query
+from ..trusted.assumptions import (
+    CRASH_LEMMA,
+    CRASH_LIVENESS_LEMMA,
+    FAIR_RECEIPTS,
+    FAIR_STEPS,
+    FINITE_PAST_LEMMA,
+    GENERAL_HYPOTHESES,
+)
+from ..trusted.symexec.errors import Unsupported
+from ..trusted.theories.theory import LIVENESS, Condition, Conjunct
+from ..trusted.verdict import decide_verdict
+
+NEEDS_CAUSAL_ORDER = "its proof needs CausalOrder"
+
+
+@dataclass
+class ProofRecord:
+    """All that a proof attempt has found out so far, and the verdict that follows from it."""
+
+    question: Problem  # the model, the properties to prove, and the bound for the checks without Z3
+    seeds: int  # with how many random seeds Z3 must prove each condition
+    proved: list[str] = field(default_factory=list)  # names of properties, as is `violated`
+    violated: list[str] = field(default_factory=list)
+    reasons: dict[str, str] = field(default_factory=dict)  # by property, why its proof failed
+    invariant: list[Conjunct] = field(default_factory=list)
+    guessed: list[Conjunct] = field(default_factory=list)  # the candidates that held in the sampled runs
+    lost: dict[Conjunct, Condition] = field(default_factory=dict)  # dropped candidates, with the failed condition
+    uses: dict[Condition, tuple[Conjunct, ...]] = field(default_factory=dict)
+    """Each proved condition, with the conjuncts that its proof uses."""
+    notes: dict[str, str] = field(default_factory=dict)
+    """An explanation of each special term that conjuncts may use."""
+    lemmas: list[str] = field(default_factory=list)
+    """Steps of the proof that are argued by hand, not checked by Z3."""
+    queries: list[Query] = field(default_factory=list)
+    """The verification conditions that `--smt2` writes."""
+    long_runs: LongRuns | None = None
+    trace: Trace | None = None
+    violation_code: int = VIOLATED
+    outside: Unsupported | None = None  # the error for code that cannot be translated
+    stopped: str | None = None  # why the attempt ended early
+    holds_within_bound: bool = False  # whether model checking found no violation before the proof
+    calls: int = 0  # calls of the model in which the formulas were compared with Python
+    values: int = 0  # values compared in those calls
+    conditions: int = 0  # proved verification conditions
+    hard: int = 0  # those of them at which Z3 hit its resource limit with some seed
+    explored: int = 0  # process states and copies in which the invariant was rechecked without Z3
+    global_states: int = 0  # the same for global states
+    seconds: float = 0.0
+    sending: SendingReport | None = None  # senders that the model blocks
+    falsely_proved: list[str] = field(default_factory=list)  # proved by Z3, but violated in a long run
+    evaluated_within_bound: Counter[str] = field(default_factory=Counter)  # by property, in model checking
+    skipped_within_bound: Counter[str] = field(default_factory=Counter)
+    rewrite: str | None = None  # how to write the model so that a proof which has failed may succeed
+    hit_limit: bool = False  # whether a proof failed at a limit that `--effort` raises
+    only_for_copies: list[str] = field(default_factory=list)  # proved properties that cannot be applied to signals
+    has_causal_order_lemma: bool = False  # whether CausalOrder is none of the properties, but was proved for their sake
+
+    @property
+    def skipped(self) -> Counter[str]:
+        """For each property of packets, the signals to which it could not be applied."""
+        return self.skipped_within_bound + (self.long_runs.skipped_signals if self.long_runs else Counter())
+
+    @property
+    def evaluated(self) -> Counter[str]:
+        """For each property, the instances that could have violated it: within the bound, and in the long runs."""
+        return self.evaluated_within_bound + (self.long_runs.evaluated if self.long_runs else Counter())
+
+    @property
+    def warnings(self) -> list[str]:
+        """Blocked senders and unreached sends, found within the bound or in a long run."""
+        return self.sending.warnings if self.sending else []
+
+    @property
+    def names(self) -> list[str]:
+        """The properties that were to be proved."""
+        return [property_name(p) for p in self.question.properties]
+
+    @property
+    def global_sends(self) -> int:
+        """The bound on sends for rechecking global conjuncts. It is lower, because plain Python explores these runs."""
+        return max(1, self.question.bounds.sends - 1)
+
+    @property
+    def verdict(self) -> Verdict:
+        """`proved`, `violated`, `open` or `outside the subset`."""
+        return decide_verdict(self.names, self.proved, self.violated, is_supported=self.outside is None)
+
+    @property
+    def exit_code(self) -> int:
+        """0 proved; 11, 12 or 13 violated, as for `precede check`; 3 open; 150 outside the subset."""
+        if self.verdict == Verdict.UNSUPPORTED:
+            return Unsupported.exit_code
+        return verdict_exit_code(self.verdict, [self.violation_code])
+
+    @property
+    def verdicts(self) -> dict[str, Verdict]:
+        """The verdict on each property, and on a hint that is violated."""
+        found = {name: Verdict.PROVED if name in self.proved else Verdict.OPEN for name in self.names}
+        return found | dict.fromkeys(self.violated, Verdict.VIOLATED)
+
+    @property
+    def on_paper(self) -> list[str]:
+        """Everything that Z3 does not check: the arguments that are not mechanised, and the hypotheses."""
+        fair = FAIR_RECEIPTS if self.question.calls.model.direct else FAIR_STEPS
+        fairness = [fair] if any(name in self.proved for name in LIVENESS) else []
+        crashes = [CRASH_LEMMA] if self.question.bounds.crashes else []
+        crashes += [CRASH_LIVENESS_LEMMA] if crashes and fairness else []
+        return [FINITE_PAST_LEMMA, *self.lemmas, *crashes, *fairness] if self.proved else []
+
+    @property
+    def hypotheses(self) -> list[str]:
+        """The theorem's assumptions about a run, besides its load and its channels."""
+        return [text for text in self.on_paper if text in (FAIR_RECEIPTS, FAIR_STEPS, *GENERAL_HYPOTHESES)]
+
+    @property
+    def explanation(self) -> str | None:
+        """The description of the violation at the end of the counterexample, if there is one."""
+        if self.trace and self.trace.violation:
+            return self.trace.violation.explanation
+        return str(self.long_runs.violation) if self.long_runs and self.long_runs.violation else None
+
+    def why_unproved(self, name: str) -> str | None:
+        """Return why the proof of a property has failed; None if it has not, or was never tried."""
+        if name in self.reasons or name in (*self.proved, *self.violated) or "CausalOrder" not in self.reasons:
+            return self.reasons.get(name)
+        if "CausalOrder" in self.names:
+            return NEEDS_CAUSAL_ORDER
+        return f"{NEEDS_CAUSAL_ORDER} as a lemma: {self.reasons['CausalOrder']}"
