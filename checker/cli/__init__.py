@@ -26,8 +26,8 @@ from precede.checker.support.errors import (
 from precede.checker.support.hooks import before_first_file, notice_handlers
 from precede.checker.support.signals import raise_on_termination
 from precede.checker.support.version import VERSION
-from .check import ALIASES, check
-from .help_pages import GroupedCommands, improve_help
+from .commands import check as _check  # the name `check` is taken when somebody imports the released `cli.check`
+from .help.pages import GroupedCommands, improve_help
 from .supervisor import fork_supervised, report_exit_code
 
 INTERRUPTED = 130
@@ -50,32 +50,32 @@ Exit codes:
 
 @cache
 def _load_commands() -> dict[str, click.Command]:
-    from .ablate import ablate
-    from .assumptions import assumptions
-    from .audit import audit
-    from .bench import bench, growth
-    from .claims import claims, findings, readings
-    from .compare import compare
-    from .demo import demo
-    from .explore import explore
-    from .list_models import list_models
-    from .live_run import live_run
-    from .minimal import minimal
-    from .programs import node
-    from .prove import prove
-    from .query import query
-    from .schema import schema
-    from .step import step
-    from .study import study
-    from .teach import teach
-    from .tlc import tlc
-    from .trace import trace
-    from .warm_cache import warm_cache
+    from .commands.ablate import ablate
+    from .commands.assumptions import assumptions
+    from .commands.audit import audit
+    from .commands.bench import bench, growth
+    from .commands.claims import claims, findings, readings
+    from .commands.compare import compare
+    from .commands.demo import demo
+    from .commands.explore import explore
+    from .commands.list_models import list_models
+    from .commands.live_run import live_run
+    from .commands.minimal import minimal
+    from .commands.programs import node
+    from .commands.prove import prove
+    from .commands.query import query
+    from .commands.schema import schema
+    from .commands.step import step
+    from .commands.study import study
+    from .commands.teach import teach
+    from .commands.tlc import tlc
+    from .commands.trace import trace
+    from .commands.warm_cache import warm_cache
 
     commands = (
-        list_models, check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare, prove,
-        minimal, claims, readings, findings, live_run, audit, study, explore, query, schema, warm_cache,
-        *ALIASES.values(),
+        list_models, _check.check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare,
+        prove, minimal, claims, readings, findings, live_run, audit, study, explore, query, schema, warm_cache,
+        *_check.ALIASES.values(),
     )  # fmt: skip
     for command in commands:
         improve_help(command, str(command.name))
@@ -88,7 +88,7 @@ class _LazyCommands(GroupedCommands):
     commands = property(lambda self: _load_commands(), lambda self, empty: None)  # type: ignore[assignment]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        return check if cmd_name == "check" else super().get_command(ctx, cmd_name)
+        return _check.check if cmd_name == "check" else super().get_command(ctx, cmd_name)
 
 
 @click.group(
@@ -106,7 +106,7 @@ def cli() -> None:
 
 
 improve_help(cli, "")
-improve_help(check, "check")
+improve_help(_check.check, "check")
 
 
 def run(arguments: Sequence[str] | None = None) -> int:

@@ -31,11 +31,11 @@ from precede.checker.papers.engine_tasks import (
 from precede.checker.papers.rows import Evidence, RegistryRow
 from precede.checker.papers.tasks import Task
 from precede.checker.support.errors import ConfigurationError, PrecedeError
-from .check import ALIASES, parse_check
-from .compare import compare
-from .minimal import minimal
-from .options import parse_values
-from .prove import prove
+from .commands.check import ALIASES, parse_check
+from .commands.compare import compare
+from .commands.minimal import minimal
+from .commands.prove import prove
+from .common.options import parse_values
 
 PACKAGE = Path(__file__).parents[2]
 """The folder above `checker`. Relative paths in the registry start here."""
@@ -108,7 +108,7 @@ def _build_tlc(evidence: Evidence) -> Task:
 
 
 def _build_study(evidence: Evidence) -> Task:
-    from .study import study
+    from .commands.study import study
 
     name, *words = evidence.arguments
     command = study.commands.get(name)

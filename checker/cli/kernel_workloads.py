@@ -101,9 +101,9 @@ def format_sample_log() -> Iterator[str]:
 
 def run_command(line: str) -> None:
     """Run a precede command with its output captured. Raises RuntimeError if it ends without a result."""
-    from .audit import audit
-    from .check import check
-    from .study import study
+    from .commands.audit import audit
+    from .commands.check import check
+    from .commands.study import study
 
     name, *arguments = line.split()
     command = {"audit": audit, "check": check, "study": study}[name]

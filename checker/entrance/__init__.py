@@ -194,7 +194,7 @@ def _render_page(result: Any) -> str:
 
 
 def _parse_problem(arguments: Sequence[str]) -> Any:
-    from precede.checker.cli.check import parse_check
+    from precede.checker.cli.commands.check import parse_check
 
     return parse_check(arguments).build_problem()
 

@@ -9,7 +9,7 @@ from precede.checker.analyses import benchmark_suite, spin
 from precede.checker.analyses.benchmark import PRECEDE, ChildFailed, ChildResult, Timing
 from precede.checker.analyses.benchmark_suite import CASES, Case, combine_rounds, table_rows
 from precede.checker.cli import run
-from precede.checker.cli.bench import bench
+from precede.checker.cli.commands.bench import bench
 from precede.checker.core.bounds import Bounds
 
 

@@ -13,7 +13,7 @@ import pytest
 
 import precede
 from precede import check
-from precede.checker.cli.check import check as command
+from precede.checker.cli.commands.check import check as command
 from precede.checker.support.errors import UsageError
 from precede.models import Model, Packet, Step
 

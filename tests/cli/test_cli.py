@@ -170,7 +170,7 @@ def test_list_names_every_reading_with_its_default(capsys):
     [("500", 500), ("1K", 2**10), ("1.5k", 1536), ("2G", 2**31), ("3MiB", 3 * 2**20), ("1TB", 2**40)],
 )
 def test_memory_sizes_are_parsed(size, expected):
-    from precede.checker.cli.declared_options import Size
+    from precede.checker.cli.common.declared_options import Size
 
     assert Size().convert(size, None, None) == expected
 

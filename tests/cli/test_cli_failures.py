@@ -14,7 +14,8 @@ from pathlib import Path
 import pytest
 
 from precede.checker.analyses import benchmark
-from precede.checker.cli import demo_steps, run
+from precede.checker.cli import run
+from precede.checker.output import demo
 from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.stop_reason import INTERRUPTED
@@ -154,11 +155,11 @@ class InterruptedResult:
 @pytest.mark.parametrize("tool", ["check_problem", "run_tlc"])
 def test_an_interrupt_ends_the_whole_demonstration(capsys, tmp_path, monkeypatch, tool):
     monkeypatch.setattr(
-        demo_steps,
+        demo,
         tool,
         lambda *_, **__: CheckOutcome(None, InterruptedResult()) if tool == "check_problem" else InterruptedResult(),
     )
-    monkeypatch.setattr(demo_steps, "MODELS", ("rst",))
+    monkeypatch.setattr(demo, "MODELS", ("rst",))
     assert run(["demo", "--into", str(tmp_path)]) == 130
     assert capsys.readouterr().err.strip() == "precede: interrupted"
 

@@ -15,7 +15,7 @@ import click
 import pytest
 
 from precede.checker.cli import cli, run
-from precede.checker.cli.help_examples import EXAMPLES
+from precede.checker.cli.help.examples import EXAMPLES
 from precede.checker.papers.counterexample_files import FOLDER
 
 BROKEN = "check rst --reading RST-1b --sends 2"

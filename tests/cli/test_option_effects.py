@@ -91,7 +91,7 @@ BENCHMARKS = (
     "precede.checker.analyses.benchmark:measure_precede",
     "precede.checker.analyses.growth:measure_growth",
     "precede.checker.analyses.audit_benchmark:measure_audits",
-    "precede.checker.cli.runtime_bench:measure_throughput",
+    "precede.checker.cli.commands.runtime_bench:measure_throughput",
 )
 NO_DIAGRAM = {"--ascii": "this mode prints no diagram"}
 NO_SPARK = dict.fromkeys(("--master", "--memory"), "a mode of its own tries it")
@@ -227,7 +227,7 @@ SLOW_MODES = [
         Mode(f"study {name} --out study-{name}", {"--scale": "0.001"}, stops_at=SPARK)
         for name in ("jang", "prs", "sa", "gk", "ks")
     ),
-    Mode("demo", stops_at=("precede.checker.cli.demo_steps:run_demo",), unseen=NOT_REACHED),
+    Mode("demo", stops_at=("precede.checker.output.demo:run_demo",), unseen=NOT_REACHED),
     Mode("warm-cache", {}, {"--quiet": NOT_REACHED["--json"]}, ("precede.checker.cli.kernel_workloads:run_workloads",)),
     Mode("bench", {"--case": "rst", "--baseline": sys.executable}, NOT_REACHED | LATER_TOOLS, BENCHMARKS),
     Mode("bench rst", unseen=NOT_REACHED | LATER_TOOLS, stops_at=BENCHMARKS),

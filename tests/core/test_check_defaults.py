@@ -7,7 +7,7 @@ import pytest
 from precede import check
 from precede.checker.api.exploration import ExploreOptions
 from precede.checker.cli import run
-from precede.checker.cli.check import parse_check
+from precede.checker.cli.commands.check import parse_check
 from precede.checker.core.check_defaults import STEP_OPTIONS
 from precede.checker.core.problem_options import build_problem
 from precede.checker.spark.explore.exploration import describe_problem, lacks_default_settings

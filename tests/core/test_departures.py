@@ -5,7 +5,7 @@ import shlex
 import pytest
 
 from precede import check
-from precede.checker.cli.check import parse_check
+from precede.checker.cli.commands.check import parse_check
 from precede.checker.core.departures import DEPARTURES
 from precede.models.catalog import CATALOG
 

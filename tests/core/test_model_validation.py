@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.cli.check import parse_check
+from precede.checker.cli.commands.check import parse_check
 from precede.checker.core.bounds import CHANNELS, DESTS
 from precede.checker.core.loading import load_model
 from precede.checker.core.properties import BUILT_IN_PROPERTIES, select_properties

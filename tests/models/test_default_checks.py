@@ -11,7 +11,7 @@ import pytest
 
 from precede import check
 from precede.checker.cli import run
-from precede.checker.cli.check import parse_check
+from precede.checker.cli.commands.check import parse_check
 from precede.checker.core.check_defaults import STEP_OPTIONS
 from precede.models.catalog import CATALOG
 

@@ -36,7 +36,7 @@ EXAMPLES = {
     ("edited", "repeated"),
     [
         ("checker/audit/runner.py", []),
-        ("checker/cli/check.py", []),
+        ("checker/cli/commands/check.py", []),
         ("checker/papers/findings.toml", []),
         ("models/flooding.py", []),
         ("models/gk.py", ["search", "lemma"]),  # the lemmas about all four papers are in one package

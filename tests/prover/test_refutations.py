@@ -13,7 +13,7 @@ from functools import cache
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.cli.check import parse_check
+from precede.checker.cli.commands.check import parse_check
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.file import serialize_trace
 from precede.checker.core.trace.replay import replay

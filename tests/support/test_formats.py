@@ -8,8 +8,9 @@ import click
 import pytest
 
 from precede.checker.analyses import benchmark, growth
-from precede.checker.cli import cli, demo_steps, run
+from precede.checker.cli import cli, run
 from precede.checker.core.bounds import Bounds
+from precede.checker.output import demo
 from precede.checker.support import formats
 from tests.common.support.json_validation import find_schema_errors
 
@@ -107,7 +108,7 @@ def test_list_writes_its_format(capsys):
 
 @pytest.mark.slow
 def test_the_demonstration_writes_its_format_without_java_too(capsys, tmp_path, monkeypatch):
-    monkeypatch.setattr(demo_steps, "CHECK_BOUNDS", SMALL)
+    monkeypatch.setattr(demo, "CHECK_BOUNDS", SMALL)
     monkeypatch.setenv("PATH", "")
     monkeypatch.delenv("JAVA_HOME", raising=False)
     document = run_for_json(capsys, "demo", "--into", str(tmp_path))

@@ -9,10 +9,10 @@ import click
 from precede.checker.api.sql_query import QueryOptions, run_query
 from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.progress import ProgressLine
-from .declared_options import declared_options
-from .modes import reject_options, reject_other_options
-from .options import STDOUT, json_option, probe_targets, write_json
-from .result_output import report
+from ..common.declared_options import declared_options
+from ..common.modes import reject_options, reject_other_options
+from ..common.options import STDOUT, json_option, probe_targets, write_json
+from ..common.result_output import report
 
 
 @click.command()

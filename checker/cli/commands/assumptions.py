@@ -9,10 +9,10 @@ import click
 
 from precede.checker.api.assumption_table import AssumptionsOptions, run_assumptions
 from precede.checker.support.errors import UsageError
-from . import completion
-from .declared_options import declared_options
-from .options import STDOUT, json_option
-from .result_output import run_and_report
+from ..common import completion
+from ..common.declared_options import declared_options
+from ..common.options import STDOUT, json_option
+from ..common.result_output import run_and_report
 
 
 @click.command()

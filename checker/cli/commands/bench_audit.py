@@ -8,7 +8,7 @@ import click
 
 from precede.checker.support.errors import HOLDS, EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
-from .options import console_for
+from ..common.options import console_for
 
 DEFAULT_SIZES = {"spans": ("50M", "500M"), "sequence": ("5M",), "frequent-key": ("5M",)}
 FACTORS = {"": 1, "K": 10**3, "M": 10**6, "G": 10**9}

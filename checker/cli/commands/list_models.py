@@ -10,8 +10,8 @@ import click
 from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, SMALLER_DEFAULT_SENDS, TOTAL_ORDER_SENDS
 from precede.checker.support.formats import LIST
 from precede.models.catalog import CATALOG, VARIANTS
-from . import completion
-from .options import STDOUT, json_option, probe_targets, write_json
+from ..common import completion
+from ..common.options import STDOUT, json_option, probe_targets, write_json
 
 VARIANT_OF = {variant: name for name, variants in VARIANTS.items() for variant in variants}
 

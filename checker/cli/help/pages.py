@@ -8,8 +8,8 @@ from functools import partial
 import click
 
 from precede.checker.support.options import Section
-from .declared_options import SectionOption
-from .help_summaries import select_common_options, summarize_description, summarize_option
+from ..common.declared_options import SectionOption
+from .summaries import select_common_options, summarize_description, summarize_option
 
 ARGUMENTS = "precede.arguments"
 """The key of the whole command line in `Context.meta`."""
@@ -99,7 +99,7 @@ def _show_summary(name: str, ctx: click.Context, parameter: click.Parameter, is_
 
 
 def _write_examples(name: str, formatter: click.HelpFormatter) -> None:
-    from .help_examples import EXAMPLES
+    from .examples import EXAMPLES
 
     if examples := EXAMPLES.get(name):
         width = max(map(len, examples))

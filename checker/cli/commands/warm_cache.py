@@ -17,7 +17,7 @@ def warm_cache(quiet: bool) -> None:
     afterwards. The code runs on every processor of the same architecture.
     """
     from precede.checker.support.native.kernels import list_cached_kernels, require_cache_folder
-    from .kernel_workloads import run_workloads
+    from ..kernel_workloads import run_workloads
 
     folder, before = require_cache_folder(), list_cached_kernels()
     run_workloads(after=require_cache_folder)  # stop as soon as LLVM fails or the disk is full
@@ -30,7 +30,7 @@ def main(arguments: list[str]) -> int:
     from precede.checker.support.errors import USAGE, PrecedeError
 
     if arguments not in ([], ["--check"]):
-        click.echo("usage: python -m precede.checker.cli.warm_cache [--check]", err=True)
+        click.echo("usage: python -m precede.checker.cli.commands.warm_cache [--check]", err=True)
         return USAGE
     try:
         warm_cache.main([], standalone_mode=False)

@@ -17,11 +17,11 @@ import click
 from precede.checker.core.bounds import CHANNELS, DESTS, Bounds
 from precede.checker.support.errors import HOLDS, EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
-from . import completion
+from ..common import completion
+from ..common.declared_options import Seconds
+from ..common.modes import forward_to, given_parameters, reject_options
+from ..common.options import console_for, json_option, probe_targets, write_json
 from .bench_audit import bench_audit
-from .declared_options import Seconds
-from .modes import forward_to, given_parameters, reject_options
-from .options import console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
     from precede.checker.analyses.benchmark import Measurement, Timing

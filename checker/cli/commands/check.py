@@ -8,10 +8,10 @@ from typing import Any
 import click
 
 from precede.checker.api.model_check import CheckOptions, run_check
-from .declared_options import declared_options
-from .options import json_option, model_argument, parse_values, run_options
+from ..common.declared_options import declared_options
+from ..common.options import json_option, model_argument, parse_values, run_options
+from ..common.result_output import run_and_report
 from .programs import PROGRAM_FIELDS, program_options
-from .result_output import run_and_report
 
 
 @program_options("merge_states", "black_box", "timers", "atomic")

@@ -20,9 +20,9 @@ from precede.checker.programs import Program
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_bytes, write_text
 from precede.checker.support.progress import ProgressLine, counted
-from .declared_options import declared_options
-from .modes import reject_options
-from .options import (
+from ..common.declared_options import declared_options
+from ..common.modes import reject_options
+from ..common.options import (
     STDOUT,
     ascii_option,
     console_for,
@@ -35,9 +35,9 @@ from .options import (
     variant_options,
     write_output,
 )
-from .page_opening import open_page, write_temporary_page
+from ..common.page_opening import open_page, write_temporary_page
+from ..common.result_output import report, run_and_report
 from .programs import inputs, takes_program
-from .result_output import report, run_and_report
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace

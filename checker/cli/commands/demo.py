@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from precede.checker.api.output_files import probe_folder
-from .options import console_for, json_option, probe_targets, write_json
+from ..common.options import console_for, json_option, probe_targets, write_json
 
 
 @click.command()
@@ -17,8 +17,8 @@ from .options import console_for, json_option, probe_targets, write_json
 def demo(into: Path, json_target: str | None) -> int:
     """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed."""
     probe_targets(json_target)
+    from precede.checker.output.demo import DRAWING_FILE, PAGE_FILE, TRACE_FILE, run_demo
     from precede.checker.support.progress import STARTING, ProgressLine
-    from .demo_steps import DRAWING_FILE, PAGE_FILE, TRACE_FILE, run_demo
 
     probe_folder(into, "--into", TRACE_FILE, DRAWING_FILE, PAGE_FILE)
     out = console_for(json_target)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from precede.checker.support.files import write_text
-from .help_pages import ARGUMENTS
+from ..help.pages import ARGUMENTS
 from .options import OPEN
 
 if TYPE_CHECKING:

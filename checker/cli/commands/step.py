@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from precede.checker.support.errors import EnvironmentProblem
-from .options import build_problem, model_options
+from ..common.options import build_problem, model_options
 from .programs import takes_program
 
 

@@ -21,7 +21,7 @@ from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.formats import RUNTIME_BENCH
 from precede.checker.support.progress import ProgressLine
 from precede.models.catalog import CATALOG
-from .options import console_for, write_json
+from ..common.options import console_for, write_json
 
 
 def bench_runtime(models: Sequence[str], rounds: int, json_target: str | None) -> int:

@@ -14,10 +14,10 @@ import click
 from precede.checker.api.claim_options import ClaimsOptions
 from precede.checker.support.errors import HOLDS, UsageError
 from precede.checker.support.files import write_text
-from .declared_options import apply_options, declared_options
-from .modes import forward_to, given_parameters, reject_options, reject_other_options
-from .options import console_for, json_option
-from .result_output import run_and_report
+from ..common.declared_options import apply_options, declared_options
+from ..common.modes import forward_to, given_parameters, reject_options, reject_other_options
+from ..common.options import console_for, json_option
+from ..common.result_output import run_and_report
 
 verdict_options = apply_options(
     click.argument("ids", nargs=-1, metavar="[ID]..."),
@@ -69,7 +69,7 @@ def findings(output: Path | None) -> int:
     The page shows the registered verdicts. `precede claims --all --check` decides them again.
     """
     from precede.checker.papers.findings import render_findings_page
-    from .evidence import build_task
+    from ..evidence import build_task
 
     if output is None:
         click.echo(render_findings_page(build_task), nl=False)
@@ -81,7 +81,7 @@ def findings(output: Path | None) -> int:
 def _write_pages(folder: Path) -> int:
     from precede.checker.papers import load_registry
     from precede.checker.papers.paper_pages import write_pages
-    from .evidence import build_task
+    from ..evidence import build_task
 
     if set(given_parameters()) != {"pages"}:
         raise UsageError("--pages writes all pages; it takes no ID and no other option")

@@ -17,11 +17,11 @@ from precede.checker.api.simulation import SimulateOptions, run_simulation
 from precede.checker.spark.storage import parse_storage_path
 from precede.checker.support.errors import ModelError, UsageError
 from precede.checker.support.progress import ProgressLine
-from . import completion
-from .declared_options import apply_options, declared_option, declared_options
-from .options import STDOUT, json_option, model_argument, probe_targets, write_json
+from ..common import completion
+from ..common.declared_options import apply_options, declared_option, declared_options
+from ..common.options import STDOUT, json_option, model_argument, probe_targets, write_json
+from ..common.result_output import report
 from .programs import program_options
-from .result_output import report
 
 STUDIES = {
     "jang": "Repeat the study of Jang et al., Section 6.2: RST, PRS and Jang, Figures 2 and 3, and its claims.",

@@ -12,8 +12,8 @@ from precede.checker.api.model_check import CheckOptions
 from precede.checker.replicas.scripts import WRAPPERS, build_wrapper
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import write_text
-from .declared_options import declared_options
-from .options import trace_file
+from ..common.declared_options import declared_options
+from ..common.options import trace_file
 
 PROGRAM_FIELDS = ("program", "merge_states", "black_box", "timers", "atomic", "answer_limit")
 EXAMPLES = {

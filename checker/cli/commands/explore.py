@@ -7,9 +7,9 @@ from typing import Any
 import click
 
 from precede.checker.api.exploration import ExploreOptions, run_exploration
-from .declared_options import declared_options
-from .options import json_option, model_argument, run_options
-from .result_output import run_and_report
+from ..common.declared_options import declared_options
+from ..common.options import json_option, model_argument, run_options
+from ..common.result_output import run_and_report
 
 
 @click.command()

@@ -17,9 +17,8 @@ from precede.checker.api.tlc_check import (
 )
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
-from .declared_options import apply_options, declared_option, declared_options
-from .help_pages import improve_help
-from .options import (
+from ..common.declared_options import apply_options, declared_option, declared_options
+from ..common.options import (
     console_for,
     json_option,
     model_argument,
@@ -28,7 +27,8 @@ from .options import (
     time_limit_option,
     write_json,
 )
-from .result_output import run_and_report
+from ..common.result_output import run_and_report
+from ..help.pages import improve_help
 
 if TYPE_CHECKING:
     from precede.checker.tlc.cross_check.manifest_runs import EntryResult

@@ -9,9 +9,9 @@ import click
 
 from precede.checker.api.log_audit import LOG_FORMATS, AuditOptions, run_audit
 from precede.checker.support.progress import ProgressLine
-from .declared_options import declared_option, declared_options
-from .options import ascii_option, console_for, json_option, probe_targets
-from .result_output import report
+from ..common.declared_options import declared_option, declared_options
+from ..common.options import ascii_option, console_for, json_option, probe_targets
+from ..common.result_output import report
 
 EPILOG = """\b
 Logs: NDJSON, JSON arrays, CSV and TSV, Parquet, key=value lines, sentences ("a sends m1 to b"), lines with

@@ -10,14 +10,14 @@ import click
 from precede.checker.api.claim_proofs import ClaimProofOptions, run_claim_proofs, save_claim_conditions
 from precede.checker.api.proof import ProveOptions, run_proof, save_conditions
 from precede.checker.support.errors import UsageError
-from .declared_options import apply_options, declared_option, declared_options
-from .modes import reject_options
-from .options import (
+from ..common.declared_options import apply_options, declared_option, declared_options
+from ..common.modes import reject_options
+from ..common.options import (
     console_for,
     json_option,
     run_options,
 )
-from .result_output import report, run_job
+from ..common.result_output import report, run_job
 
 prove_options = apply_options(
     click.argument("ids", nargs=-1, metavar="[MODEL | CLAIM...]"),

@@ -7,10 +7,10 @@ from typing import Any
 import click
 
 from precede.checker.api.minimality_check import MinimalityOptions, run_minimality_check
-from . import completion
-from .declared_options import declared_options
-from .options import json_option
-from .result_output import run_and_report
+from ..common import completion
+from ..common.declared_options import declared_options
+from ..common.options import json_option
+from ..common.result_output import run_and_report
 
 
 @click.command()

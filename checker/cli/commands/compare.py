@@ -8,10 +8,10 @@ import click
 
 from precede.checker.api.comparison import CompareOptions, run_comparison, save_difference
 from precede.checker.support.progress import ProgressLine
-from . import completion
-from .declared_options import declared_options
-from .options import console_for, json_option, probe_targets
-from .result_output import report
+from ..common import completion
+from ..common.declared_options import declared_options
+from ..common.options import console_for, json_option, probe_targets
+from ..common.result_output import report
 
 
 @click.command()
