@@ -11,7 +11,6 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from precede.models.attribute_uses import is_built_in_class
-from .problem import DEFAULT_PROCESSES
 
 if TYPE_CHECKING:
     from precede.models import Model
@@ -43,13 +42,15 @@ READINGS = {
 }
 """By the name of a model: the reading without which the model lacks the step that it is named after."""
 
+SETTING_PROCESSES = 3
+"""The number of processes for which the values in `SETTINGS` were chosen. It is the default of a check."""
 SETTINGS = {
     "SAAlgorithm": CheckDefault(
         "--set", "K=3", "K=0", "3 processes send no extra message with the paper's smallest threshold, n + 1"
     ),
     "SAPhases": CheckDefault("--set", "K=2", "K=0", "4 unicasts never change the phase with the threshold n + 1"),
 }
-"""By the name of a built-in class, for its subclasses too: the setting for `DEFAULT_PROCESSES` processes."""
+"""By the name of a built-in class, for its subclasses too: a parameter with which all its steps run."""
 
 STEP_OPTIONS = {
     "synchronous": {"a1": "--reading KS-27b"},
@@ -77,7 +78,7 @@ def find_default_setting(model: Model, chosen: Sequence[str], processes: int) ->
     cls = type(model)
     bases = (base.__name__ for base in cls.__mro__ if is_built_in_class(base))
     default = next((SETTINGS[name] for name in bases if name in SETTINGS), None)
-    if default is None or processes != DEFAULT_PROCESSES:
+    if default is None or processes != SETTING_PROCESSES:
         return None
     name, _, original = default.original.partition("=")
     is_open = name in inspect.signature(cls).parameters and name in cls.parameters() and name not in chosen
