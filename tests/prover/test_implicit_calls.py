@@ -107,6 +107,15 @@ def test_implicit_code_that_may_have_an_effect_is_refused(definitions, body, mes
         compare_function(function_source(body, definitions), Random(0))
 
 
+def test_the_formatter_that_pyspark_leaves_in_a_shared_handler_is_accepted(monkeypatch):
+    from pyspark.logger import PySparkLogger
+
+    PySparkLogger("spark").addHandler(shared := logging.StreamHandler())
+    monkeypatch.setattr(logging.root, "handlers", [shared])
+    source = function_source("logging.debug('%s', t)", "import logging")
+    assert compare_function(source, Random(0), inputs=3) == {"equal": 3}
+
+
 def test_a_handler_of_a_parent_logger_is_refused(monkeypatch):
     handler = logging.NullHandler()
     handler.handle = lambda record: 1 // 0

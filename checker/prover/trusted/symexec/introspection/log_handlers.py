@@ -38,6 +38,8 @@ _KNOWN_CLASSES = {
         "LogCaptureHandler", "_FileHandler", "_LiveLoggingNullHandler", "_LiveLoggingStreamHandler",
         "ColoredLevelFormatter", "DatetimeFormatter", "PercentStyleMultiline",
     ),
+    # PySpark puts this into every handler that is added to one of its loggers, and so into those of pytest.
+    "pyspark.logger.logger": ("JSONFormatter",),
 }  # fmt: skip
 """The accepted classes of all parts but streams, by their modules."""
 _KNOWN_FUNCTIONS = (open, time.gmtime, time.localtime)
