@@ -190,6 +190,9 @@ class LabelCount:
 class InheritedLabelCount(LabelCount):
     """A labelled statement in the file of a base class. Its calls are not counted: `fired` is 1 if it ever ran."""
 
+    is_model_file_labelled: bool = False
+    """Whether the model's own file has any label, if only in another class. It then has counts, perhaps none."""
+
 
 @dataclass(frozen=True)
 class Result:
@@ -274,9 +277,11 @@ class Result:
 
     @property
     def counted_labels(self) -> list[LabelCount] | None:
-        """The labels of the model's own file, whose calls were counted; None if none were."""
-        own = [count for count in self.labels or () if not isinstance(count, InheritedLabelCount)]
-        return own if own or self.labels == () else None
+        """The labels of the model's own file, whose calls were counted; None if that file has no labels."""
+        inherited = [count for count in self.labels or () if isinstance(count, InheritedLabelCount)]
+        if self.labels is None or not all(count.is_model_file_labelled for count in inherited):
+            return None
+        return [count for count in self.labels if not isinstance(count, InheritedLabelCount)]
 
     @property
     def unexecuted_steps(self) -> list[str]:

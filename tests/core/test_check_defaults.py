@@ -82,6 +82,17 @@ def test_inherited_steps_that_never_ran_count_unless_they_are_overridden(body, u
     assert ("1 step of the model was never executed" in result) == bool(unexecuted)
 
 
+def test_a_file_that_labels_only_other_classes_has_an_empty_list_of_labels(tmp_path):
+    (tmp_path / "mine.py").write_text(
+        "from precede.models.rst import RST\n"
+        "class Mine(RST): pass\n"
+        "class Other(RST):\n"
+        "    def start(self, me, processes):\n"
+        "        return super().start(me, processes)  # i1\n"
+    )
+    assert check(f"{tmp_path / 'mine.py'}:Mine", sends=1).json["labels"] == []
+
+
 def test_a_variant_of_a_built_in_model_has_the_unexecuted_steps_of_its_base():
     assert check("sa-mixed", sends=1).json["unexecuted_steps"] == ["x3", "x3 count", "x2", "x2 reset", "x2 count"]
     assert check("ks-sequence", sends=1).json["unexecuted_steps"].count("RCV(1)") == 0  # it overrides that method

@@ -105,10 +105,13 @@ class StepTracer:
             sys.settrace(before)
         return result, bytes(self._marks)
 
-    def count(self, records: dict[bytes, int]) -> tuple[InheritedLabelCount, ...]:
+    def count(self, records: dict[bytes, int], is_model_file_labelled: bool) -> tuple[InheritedLabelCount, ...]:
         """Return for each step whether it ran."""
         executed = self._find_executed(records)
-        return tuple(InheritedLabelCount(step.label, int(at in executed)) for at, step in enumerate(self._steps))
+        return tuple(
+            InheritedLabelCount(step.label, int(at in executed), is_model_file_labelled=is_model_file_labelled)
+            for at, step in enumerate(self._steps)
+        )
 
     def _find_executed(self, records: Iterable[bytes]) -> set[int]:
         return {at for marks in {each[self._offset :] for each in records} for at, mark in enumerate(marks) if mark}

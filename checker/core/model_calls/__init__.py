@@ -321,7 +321,8 @@ class ModelCalls(ContractChecker):
         if self._tracer is None:
             return own
         redefined = {count.label for count in own or ()}
-        return (*(own or ()), *(count for count in self._tracer.count(records) if count.label not in redefined))
+        inherited = self._tracer.count(records, is_model_file_labelled=own is not None)
+        return (*(own or ()), *(count for count in inherited if count.label not in redefined))
 
     @calls_user_code
     def _call(self, method: str, validate: Callable[..., Validated], *arguments: Any) -> Validated:
