@@ -95,14 +95,39 @@ def find_use(cls: type, name: str) -> Use:
         return Use.EVIDENT
     owners = {"self", "cls", "model", *(base.__name__ for base in cls.__mro__)}
     uses = []
-    for module in _list_user_modules(cls):
-        try:
-            tree = ast.parse(Path(vars(module)["__file__"]).read_bytes())
-        except (KeyError, TypeError, OSError, SyntaxError, ValueError):  # no source, as in a notebook
+    for tree in map(_parse_module, _list_user_modules(cls)):
+        if tree is None:
             uses.append(Use.POSSIBLE)
         else:
-            uses += [_classify_use(node, name, owners) for node in ast.walk(tree)]
+            harmless = {node.func for node in ast.walk(tree) if isinstance(node, ast.Call) and _spells_name_out(node)}
+            uses += [_classify_use(node, name, owners) for node in ast.walk(tree) if node not in harmless]
     return max(uses, default=Use.POSSIBLE)
+
+
+def is_read_from_class(cls: type, name: str) -> bool:
+    """Return whether the user's files read the attribute `name` from a model's class, as in `type(self).name`."""
+    owners = {"type(self)", "self.__class__", "__class__", "cls", *(base.__name__ for base in cls.__mro__)}
+    return any(
+        isinstance(node, ast.Attribute) and node.attr == name and ast.unparse(node.value) in owners
+        for tree in filter(None, map(_parse_module, _list_user_modules(cls)))
+        for node in ast.walk(tree)
+    )
+
+
+def _parse_module(module: ModuleType) -> ast.Module | None:
+    """Return the syntax tree of a module; None if it has no source, as in a notebook."""
+    try:
+        return ast.parse(Path(vars(module)["__file__"]).read_bytes())
+    except (KeyError, TypeError, OSError, SyntaxError, ValueError):
+        return None
+
+
+def _spells_name_out(call: ast.Call) -> bool:
+    """Return whether this is a call such as `getattr(x, "name", None)`, which can read only the name that it shows."""
+    match call:
+        case ast.Call(ast.Name("getattr"), [_, ast.Constant(str(name)), *_]):
+            return name not in REFLECTION
+    return False
 
 
 def _classify_use(node: ast.AST, name: str, owners: set[str]) -> Use:

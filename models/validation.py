@@ -18,7 +18,7 @@ from functools import cached_property
 from itertools import chain
 from typing import Any
 
-from .attribute_uses import Use, find_use, is_built_in_class
+from .attribute_uses import Use, find_use, is_built_in_class, is_read_from_class
 from .interface import Model
 
 CHOICES = {
@@ -90,11 +90,21 @@ def find_hidden_values(model: Model) -> dict[str, Any]:
 
 
 def _find_ignored_defaults(model: Model | type[Model], cls: type[Model]) -> Iterator[str]:
-    """Yield a line for each hidden value but `claims`, which only precede reads, and takes from the class."""
+    """Yield a line for each hidden value but `claims`, which only precede reads, and takes from the class.
+
+    A value that the model itself reads from its class has some effect, so it gets only a warning.
+    """
     for name, value in ({} if isinstance(model, type) else find_hidden_values(model)).items():
         if name == "claims":
             continue
         shown = _show(value)
+        if is_read_from_class(cls, name):
+            warnings.warn(
+                f"{cls.__name__}.{name} is {shown}, but self.{name} is {_show(getattr(model, name))}, since {name} is "
+                "a field of a base class",
+                stacklevel=1,
+            )
+            continue
         metadata = cls.__dataclass_fields__[name].metadata
         kind = next((kind for kind in ("parameter", "reading") if kind in metadata), None)
         declaration = f"{name}: {type(value).__name__} = {f'{kind}(...)' if kind else shown}"

@@ -34,6 +34,7 @@ def write_model(folder, body):
 
 MISTAKES = {
     'laod = "broadcast"': "Mine.laod is never used: did you mean load?",
+    'laod = "broadcast"\ndef tag(self, packet): return getattr(packet, "x", None)': "Mine.laod is never used",
     'LOAD = "Broadcast"': "did you mean load?",
     'claim = "CausalOrder"': "did you mean claims?",
     '@property\ndef claim(self): return ("TotalOrder",)': "did you mean claims?",
@@ -122,6 +123,17 @@ def test_a_similar_name_that_may_be_read_gets_only_a_warning(body, tmp_path):
     for load in (load_model, algorithms.load_model):
         with pytest.warns(UserWarning, match=r"Mine.\w+ may never be used: did you mean (channel|signal)\?"):
             load(write_model(tmp_path, body))
+
+
+def test_a_hidden_value_that_the_model_reads_from_its_class_gets_only_a_warning(tmp_path):
+    model = write_model(tmp_path, "class Mine(SA):\n    K = 5\n    def limit(self): return type(self).K")
+    with pytest.warns(UserWarning, match=r"Mine\.K is 5, but self.K is 0"):
+        assert load_model(model).model.limit() == 5
+
+
+def test_a_property_in_place_of_an_inherited_field_is_named(tmp_path):
+    with pytest.raises(SpecificationError, match=r"Mine\.K is a property, but also a field of a base class"):
+        load_model(write_model(tmp_path, "class Mine(SA):\n    @property\n    def K(self): return 5"))
 
 
 def test_the_claims_of_a_plain_subclass_count_although_its_base_has_such_a_field(tmp_path):

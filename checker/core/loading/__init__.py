@@ -227,6 +227,12 @@ def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, An
             hash(model)
     except BaseException as error:
         raise_if_stop(error)
+        for name in (f.name for f in fields(cls) if isinstance(error, AttributeError)):
+            if isinstance(member := inspect.getattr_static(cls, name, None), property) and member.fset is None:
+                raise SpecificationError(
+                    f"{cls.__name__}.{name} is a property, but also a field of a base class, which sets it: put "
+                    f"@dataclass(frozen=True) above the class, and give the field a new default"
+                ) from None
         names = ", ".join(f.name for f in fields(cls) if f.init)
         raise SpecificationError(
             f"{cls.__name__} cannot be made: {format_exception(error)}; give its fields ({names}) hashable defaults"
