@@ -22,7 +22,7 @@ from precede.checker.prover.trusted.symexec.encoding.concrete import ValueReader
 from precede.checker.prover.trusted.symexec.encoding.shape_inference import infer_shape
 from precede.checker.prover.trusted.symexec.encoding.shapes import Entries, Fields, Fixed, Scalar, Vector
 from precede.checker.prover.trusted.symexec.errors import Unsupported
-from precede.checker.prover.trusted.symexec.evaluator import Evaluator
+from precede.checker.prover.trusted.symexec.interpreter import Interpreter
 
 NUMBER, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)
 VECTOR = Vector(tuple, NUMBER)
@@ -47,7 +47,7 @@ def execute_symbolically(tmp_path, body):
     (tmp_path / "code.py").write_text(
         "import operator\ndef code(n, i, j, V, W, M, D, S):\n" + textwrap.indent(body, " ")
     )
-    code, run = runpy.run_path(str(tmp_path / "code.py"))["code"], Evaluator()
+    code, run = runpy.run_path(str(tmp_path / "code.py"))["code"], Interpreter()
     value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
     shape = infer_shape(value)
     return code, shape, {c.symbol: c.value for c in to_cells(shape, value, "out", run.require)}, run.obligations

@@ -9,8 +9,8 @@ from precede.checker.prover.trusted.smt.solver import is_valid
 from precede.checker.prover.trusted.symexec import values as sym
 from precede.checker.prover.trusted.symexec.context import Translation
 from precede.checker.prover.trusted.symexec.errors import Unsupported, UnsupportedWhile
-from precede.checker.prover.trusted.symexec.evaluator import Evaluator
 from precede.checker.prover.trusted.symexec.extension import Extension
+from precede.checker.prover.trusted.symexec.interpreter import Interpreter
 from precede.checker.prover.trusted.symexec.operations.dicts import dict_item
 from precede.checker.prover.trusted.symexec.state import State
 
@@ -26,7 +26,7 @@ def test_an_obligation_is_recorded_only_if_the_path_condition_does_not_imply_it(
 
 
 def test_a_dict_look_up_gives_the_value_and_requires_the_key():
-    evaluator = Evaluator()
+    evaluator = Interpreter()
     mapping = sym.SymCollection(dict, (sym.Branch((), smt.TRUE, sym.tuple_of(X, smt.ONE)),))
     assert dict_item(evaluator, mapping, Y) is smt.ONE
     (obligation,) = evaluator.obligations
@@ -41,7 +41,7 @@ def test_the_first_extension_gets_an_operation_first():
         def on_binary(self, proceed, op, a, b):
             return self.tag, proceed(op, a, b)
 
-    found = Evaluator(extensions=[Tag("outer"), Tag("inner")]).binary(ast.Add, smt.ONE, smt.ONE)
+    found = Interpreter(extensions=[Tag("outer"), Tag("inner")]).binary(ast.Add, smt.ONE, smt.ONE)
     assert found == ("outer", ("inner", smt.constant(2)))
 
 
@@ -51,7 +51,7 @@ def test_a_translation_does_not_affect_another():
     def compare_with_numpy(x):
         return np.maximum(x, 0)
 
-    first, second = Evaluator(), Evaluator()
+    first, second = Interpreter(), Interpreter()
     first.call(compare_with_numpy, [X], {})
     assert first.translation.uses_arrays and len(first.translation.hypotheses) == 1
     assert not second.translation.uses_arrays and not second.translation.hypotheses
@@ -67,5 +67,5 @@ def test_a_refused_while_loop_has_its_own_error_class():
 
     for function, error_class in ((halve, UnsupportedWhile), (divide, Unsupported)):
         with pytest.raises(Unsupported) as raised:
-            Evaluator().call(function, [X], {})
+            Interpreter().call(function, [X], {})
         assert type(raised.value) is error_class

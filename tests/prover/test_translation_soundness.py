@@ -18,7 +18,7 @@ from precede.checker.core.problem_options import build_problem
 from precede.checker.prover.trusted.smt import terms as smt
 from precede.checker.prover.trusted.smt.solver import is_valid
 from precede.checker.prover.trusted.symexec.errors import Unsupported
-from precede.checker.prover.trusted.symexec.evaluator import Evaluator
+from precede.checker.prover.trusted.symexec.interpreter import Interpreter
 from precede.checker.prover.trusted.symexec.loops.buffer_loops import translate_with_loops
 from precede.checker.prover.trusted.symexec.translation.algorithm import translate_direct
 from precede.checker.prover.trusted.symexec.translation.model_interface import CONTROL, NUMBER
@@ -73,14 +73,14 @@ def test_a_function_whose_assertions_pytest_rewrites_is_accepted():
     def positive(x):
         assert x > 0
 
-    (run := Evaluator()).call(positive, [NUMBER], {})
+    (run := Interpreter()).call(positive, [NUMBER], {})
     assert [one.formula for one in run.obligations] == [smt.lt(smt.ZERO, NUMBER)]
 
 
 def test_a_function_that_a_notebook_compiles_apart_from_its_imports_is_accepted():
     definition = "\ndef code(x): return operator.add(x, 1)"
     code = load("import operator" + definition, definition, operator=__import__("operator")).code
-    assert Evaluator().call(code, [smt.ZERO], {}) is smt.ONE
+    assert Interpreter().call(code, [smt.ZERO], {}) is smt.ONE
 
 
 REFUSED = {
@@ -183,7 +183,7 @@ def test_a_class_or_function_outside_the_whitelist_is_refused(definition, expres
     """After the code `definition` has run, translating `expression` must fail with an error that matches `message`."""
     code = load(f"{PRELUDE}{definition}\ndef code(): return {expression}\n").code
     with pytest.raises(Unsupported, match=message):
-        Evaluator().call(code, [], {})
+        Interpreter().call(code, [], {})
 
 
 def test_a_dataclass_with_slots_order_and_its_own_string_is_accepted():

@@ -43,7 +43,7 @@ from ..trusted.symexec.encoding.shapes import (
     walk_shapes,
 )
 from ..trusted.symexec.errors import Unsupported
-from ..trusted.symexec.evaluator import Evaluator
+from ..trusted.symexec.interpreter import Interpreter
 from ..trusted.symexec.introspection.classes import is_dict_record
 from ..trusted.symexec.obstacles import add_other_obstacles
 from ..trusted.symexec.operations.iteration import to_set
@@ -203,7 +203,7 @@ class _DirectModule:
         yield f"{SEPARATOR}\n{SYSTEM}"
 
     def _evaluate_facts(self, method: str, argument: Value) -> sym.SymCollection:
-        evaluator = Evaluator(self.algorithm.translation)
+        evaluator = Interpreter(self.algorithm.translation)
         return to_set(evaluator, evaluator.call(evaluator.attribute(self.model, method), [argument], {}))
 
 

@@ -5,7 +5,8 @@
 Code that cannot be translated exactly raises `Unsupported`. docs/internals/symbolic-execution.md explains the method.
 
 - `translation`: the entry points, `translate_direct` and `translate_protocol`.
-- `evaluator`, `state`, `context`: the table of operations, the state of one call, and the facts about one model.
+- `evaluator`, `flow`: the interface between the parts below. `interpreter` says which function does each operation.
+- `state`, `context`: the state of one call, and the facts about one model.
 - `syntax`: expressions and statements. `loops`: the ways to translate a loop; some are an `extension` of the evaluator.
 - `dispatch`, `operations`: operators and methods, by the kind of value. `library`: built-in and library functions.
 - `values`: symbolic values. `encoding`: stored values as SMT functions.

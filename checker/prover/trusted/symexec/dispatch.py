@@ -12,13 +12,13 @@ from __future__ import annotations
 import ast
 from collections import Counter
 from functools import partial
-from typing import TYPE_CHECKING
 
 from ..smt import terms as smt
 from ..smt.terms import Term
 from . import hypotheses, magnitudes
 from . import values as sym
 from .errors import Unsupported
+from .evaluator import Evaluator
 from .introspection.classes import OPERATORS, field_names, is_dict_record, user_method
 from .library.heap_queues import least_item
 from .library.printing import call_logger_method
@@ -48,9 +48,6 @@ from .operations.untracked import (
 )
 from .values import SymCollection, SymTuple, Untracked, Value
 from .values.preconditions import is_number, is_string
-
-if TYPE_CHECKING:
-    from .evaluator import Evaluator
 
 
 def item(evaluator: Evaluator, value: Value, index: Value) -> Value:

@@ -1,89 +1,150 @@
-"""The evaluator: a `State`, and the table of the operations that execute Python code symbolically on it.
+"""The interface through which the parts of symbolic execution call each other.
 
-    evaluator = Evaluator()
-    x = smt.variable("x", smt.INT)
-    evaluator.call(lambda a: a + 1 if a > 0 else 0, [x], {})    # the term ite(0 < x, x + 1, 0)
+Symbolic execution runs Python code on unknown values, and yields SMT terms in place of results. It is recursive: a call
+executes statements, a statement evaluates expressions, and an expression makes calls. Each of these parts is a plain
+function in a module of its own, whose first argument is an `Evaluator`. It reaches the other parts through that
+argument, as in `evaluator.evaluate(node.test)`, and so need not import them. The class `Interpreter` says which
+function performs each operation, and an `Extension` may replace some of them.
 
-The operations are plain functions in other modules, whose first argument is the evaluator. They call each other through
-this table wherever the callee depends on the kind of a value or a node, or may be replaced by an `Extension`.
+A `Value` is a symbolic value: an SMT `Term` for a number or a Boolean, or one of the classes in the package `values`.
+Any operation raises `Unsupported` for code that has no exact formula. Where Python might raise an error, it adds a
+proof obligation, such as "the dict has the key", to `evaluator.obligations`.
 """
 
 from __future__ import annotations
 
 import ast
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 
-from . import dispatch
-from .context import Translation
-from .extension import Extension
-from .loops import for_loops
-from .operations import sorting
+from ..smt import terms as smt
+from ..smt.terms import Term
+from .flow import Flow, LoopSource, Raised
 from .state import State
-from .syntax import assignments, attributes, calls, control_flow, exceptions, expressions, statements
-from .syntax.control_flow import Flow
+from .values import FormattedString, SymCollection, Value
+from .values.heap import Sharing
 
 
-class Evaluator(State):
-    """Executes Python functions on symbolic values. `call` is the entry point; `obligations` has the side conditions.
-
-    Of several `extensions`, the first gets an operation first. `location` is blamed for errors outside any function.
-    """
-
-    def __init__(
-        self,
-        translation: Translation | None = None,
-        extensions: Sequence[Extension] = (),
-        location: tuple[str, int] = ("", 0),
-    ) -> None:
-        super().__init__(translation or Translation(), location)
-        for extension in reversed(extensions):
-            extension.attach(self)
-
-    def execute(self, node: ast.stmt) -> Flow:
-        """Execute one statement."""
-        match node:
-            case ast.For(orelse=[]):
-                return for_loops.execute_for(self, node)
-            case ast.Try(finalbody=[]):
-                return exceptions.execute_try(self, node)
-            case ast.With():
-                return exceptions.execute_with(self, node)
-            case ast.Raise():
-                return exceptions.execute_raise(self, node)
-        return statements.execute_basic(self, node)
+class Evaluator(State, ABC):
+    """The `State` of one execution (variables, path condition, obligations), and the operations on it."""
 
     # Statements.
-    execute_block = control_flow.execute_block
-    execute_if = control_flow.execute_if
-    execute_loop = for_loops.execute_loop  # a `for` whose items are evaluated
-    find_raised = exceptions.find_raised  # the errors of one statement in a `try`
-    assign = assignments.assign
+
+    @abstractmethod
+    def execute(self, node: ast.stmt) -> Flow:
+        """Execute one statement."""
+
+    @abstractmethod
+    def execute_block(self, statements: Sequence[ast.stmt]) -> Flow:
+        """Execute statements in sequence."""
+
+    @abstractmethod
+    def execute_if(self, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
+        """Execute `yes` under the test and `no` under its negation, and merge the variables afterwards."""
+
+    @abstractmethod
+    def execute_loop(self, node: ast.For, items: Value, source: LoopSource) -> Flow:
+        """Execute a `for` loop whose items have been evaluated."""
+
+    @abstractmethod
+    def find_raised(self, statement: ast.stmt, handlers: list[ast.ExceptHandler]) -> list[Raised]:
+        """Return the errors of a statement in a `try` that the handlers catch. The statement's effects are undone."""
+
+    @abstractmethod
+    def assign(self, target: ast.expr, value: Value) -> None:
+        """Execute `target = value`."""
 
     # Expressions.
-    evaluate = expressions.evaluate
-    evaluate_node = expressions.evaluate_node  # the part of `evaluate` that depends on the kind of node
-    evaluate_test = expressions.evaluate_test  # the formula "the expression is true"
-    attribute = attributes.get_member  # owner.name
+
+    @abstractmethod
+    def evaluate(self, node: ast.expr) -> Value:
+        """Return the value of an expression, with the current contents of its mutable objects."""
+
+    @abstractmethod
+    def evaluate_node(self, node: ast.expr) -> Value:
+        """Do the part of `evaluate` that depends on the class of the node."""
+
+    @abstractmethod
+    def evaluate_test(self, node: ast.expr) -> Term:
+        """Return the formula "this expression is true", as for the test of an `if`."""
+
+    @abstractmethod
+    def attribute(self, owner: Value, name: str) -> Value:
+        """Evaluate `owner.name`."""
 
     # Calls.
-    call = calls.call_function  # function(*args, **keywords)
-    call_method = dispatch.call_method  # value.name(*args, **keywords)
-    track_input = calls.track_input  # prepares an argument that the outermost call may change
+
+    @abstractmethod
+    def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate `function(*args, **keywords)`. This is the entry point for callers outside the package."""
+
+    @abstractmethod
+    def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate `value.name(*args, **keywords)` for a method that Python or a library defines."""
+
+    @abstractmethod
+    def track_input(self, name: str, value: Value, sharing: Sharing) -> Value:
+        """Prepare an argument that the outermost call may change. `sharing` says which of its parts may be aliased."""
 
     # Reading values.
-    binary = dispatch.binary  # a + b
-    compare = dispatch.compare  # a < b
-    item = dispatch.item  # value[index]
-    get_slice = dispatch.get_slice  # value[start:stop]
-    head = dispatch.head  # the first item
-    members = dispatch.members  # the items that iterating yields
-    length = dispatch.length  # len(value)
-    min_or_max = dispatch.min_or_max
-    best_item = sorting.find_best_item  # the item with the least or the greatest key
-    sort = sorting.sort_items  # sorted(items)
-    format_values = dispatch.format_values  # f"{value}"
+
+    @abstractmethod
+    def binary(self, op: type[ast.operator], a: Value, b: Value) -> Value:
+        """Evaluate `a op b`, such as `a + b`."""
+
+    @abstractmethod
+    def compare(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+        """Evaluate a comparison of built-in values, such as `a < b` or `a in b`."""
+
+    @abstractmethod
+    def item(self, value: Value, index: Value) -> Value:
+        """Evaluate `value[index]` for a built-in collection or a NumPy array."""
+
+    @abstractmethod
+    def get_slice(self, value: Value, start: Term | None, stop: Term | None) -> Value:
+        """Evaluate `value[start:stop]`."""
+
+    @abstractmethod
+    def head(self, items: Value, alone: bool = False) -> Value:
+        """Return the first item of a sequence. With `alone`, the proof must show that it is the only one."""
+
+    @abstractmethod
+    def members(self, value: Value) -> Value:
+        """Return the items that iterating over the value yields, as a symbolic collection."""
+
+    @abstractmethod
+    def length(self, value: Value) -> Value:
+        """Evaluate `len(value)`."""
+
+    @abstractmethod
+    def min_or_max(self, op: str, /, *args: Value, **options: Value) -> Value:
+        """Evaluate `min(*args, **options)` or `max`; `op` is "min" or "max"."""
+
+    @abstractmethod
+    def best_item(self, op: str, items: Value, key: Value) -> Value:
+        """Return the item for which the function `key` is least, if `op` is "min", or greatest, if it is "max"."""
+
+    @abstractmethod
+    def sort(self, iterable: Value, /, *, key: Value = None, reverse: Value = smt.FALSE) -> SymCollection:
+        """Evaluate `sorted(iterable, key=key, reverse=reverse)`."""
+
+    @abstractmethod
+    def format_values(self, values: list[Value]) -> FormattedString:
+        """Return a string of unknown text that shows the values, as an f-string does."""
 
     # Changing objects.
-    with_item = dispatch.with_item  # the contents after `value[index] = new`
-    set_item = dispatch.set_item  # owner[key] = value
-    write = dispatch.write  # every change of an object ends here
+
+    @abstractmethod
+    def with_item(self, value: Value, index: Value, new: Value) -> Value:
+        """Return the contents that a list or a dict would have after `value[index] = new`."""
+
+    @abstractmethod
+    def set_item(self, owner: Value, key: Value, value: Value) -> None:
+        """Execute `owner[key] = value`."""
+
+    @abstractmethod
+    def write(self, target: Value, part: int, value: Value, how: str) -> None:
+        """Store `value` as field number `part` of the object `target`, or as the contents of a collection (part 0).
+
+        Every change in place ends here. `how` names the change, such as "append", for the analysis of loops.
+        """

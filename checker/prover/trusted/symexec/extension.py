@@ -9,18 +9,16 @@ The loop strategies are such extensions. This one would count the `while` loops 
             self.count += isinstance(node, ast.While)
             return proceed(node)
 
-    Evaluator(extensions=[CountLoops()])
+    Interpreter(extensions=[CountLoops()])
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TypeVar
 
-if TYPE_CHECKING:
-    from .evaluator import Evaluator
-
+from .evaluator import Evaluator
 
 Result = TypeVar("Result")
 Proceed = Callable[..., Result]

@@ -32,6 +32,7 @@ from ..symexec.encoding.shapes import arbitrary_value
 from ..symexec.errors import Unsupported, locate_errors, source_location
 from ..symexec.evaluator import Evaluator
 from ..symexec.extension import Extension, Proceed
+from ..symexec.interpreter import Interpreter
 from ..symexec.operations.iteration import to_set
 from ..symexec.translation.algorithm import SymbolicAlgorithm
 from ..symexec.translation.bookkeeping import continuing
@@ -133,7 +134,7 @@ def translate_property(
 ) -> Conjunct:
     """Translate a property of states or of packets into a conjunct. Raises Unsupported."""
     holder, pasts = STATE if user_property.kind == "state" else CONTROL, pasts or PastArgument()
-    evaluator = Evaluator(algorithm.translation, [pasts])
+    evaluator = Interpreter(algorithm.translation, [pasts])
     inputs = {
         "model": model, "process": RANK(ME), "state": arbitrary_value(algorithm.state, STATE),
         "packet": symbolic_packet(algorithm.control, TO), "past": pasts.past(holder),
@@ -159,7 +160,7 @@ def holds_of_all_signals(user_property: UserProperty, model: Model, protocol: Sy
     That is so if it begins with a test of the packet's type, for example. No invariant is used.
     """
     for shape in protocol.signals:
-        evaluator = Evaluator(protocol.translation, [pasts := PastArgument()])
+        evaluator = Interpreter(protocol.translation, [pasts := PastArgument()])
         signal = SymTuple(Signal, (RANK(SENDER), RANK(TO), arbitrary_value(shape, SIGNAL)))
         inputs = {"model": model, "packet": signal, "past": pasts.past(CONTROL)}
         try:
@@ -190,7 +191,7 @@ def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicPr
     ):
         with locate_errors(source_location(getattr(model, name))), continuing(algorithm.translation):
             _require_no_relays(algorithm)
-            evaluator = Evaluator(algorithm.translation, [PastArgument()])
+            evaluator = Interpreter(algorithm.translation, [PastArgument()])
             asserted = to_set(evaluator, evaluator.call(evaluator.attribute(model, name), [argument], {}))
             is_exact = sym.equal(asserted, facts_where(required))
             found.append(_build_conjunct(evaluator, holder, is_exact, f"{name} are the {REQUIRED} facts"))

@@ -17,12 +17,13 @@ import operator
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from functools import partial, reduce
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..operations.collection_methods import make_deque
 from ..operations.copying import deep_copy, shallow_copy
 from ..operations.dicts import to_dict
@@ -50,9 +51,6 @@ from .iterators import (
 )
 from .printing import print_values
 from .reflection import get_attribute, is_instance, make_getter, type_of
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def _all(evaluator: Evaluator, x: Value, /) -> Term:

@@ -15,22 +15,20 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import fields
 from types import BuiltinFunctionType, FunctionType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from precede.checker.core.identity import is_identical
 from precede.models import Model
 from .. import values as sym
 from ..context import Translation
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import is_generated
 from ..values import SymTuple, Value, components, tuple_of
 from ..values.constants import to_symbolic
 from ..values.heap import as_constant
 from ..values.preconditions import are_confusable, has_generated_hash, mutable_depth, require_hashable
 from ..values.scopes import OneShotIterator
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def call_cached(evaluator: Evaluator, function: Any, args: list[Value], keywords: dict[str, Value]) -> Value:

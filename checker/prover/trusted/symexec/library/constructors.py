@@ -9,22 +9,18 @@ Each gives a symbolic dict. A Counter or a defaultdict also has a `Default`, whi
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..encoding.shape_inference import infer_shape
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..operations.dicts import default_value, to_dict
 from ..operations.iteration import EMPTY_TUPLE, iterate, map_items
 from ..values import SETS, SymCollection, Value
 from ..values.heap import find_sites
 from ..values.scopes import BoundMethod, Closure
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 COUNTER = sym.Default(Counter, smt.ZERO)
 

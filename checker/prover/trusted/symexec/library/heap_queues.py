@@ -14,11 +14,12 @@ import ast
 import heapq
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..operations.collection_methods import contents_after
 from ..operations.iteration import map_items
 from ..operations.objects import set_contents
@@ -27,10 +28,6 @@ from ..rewrite_advice import BUFFER_LOOP, unsupported_call
 from ..values import SymCollection, Value
 from ..values.item_order import leading_numbers
 from ..values.preconditions import order_key
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 NO_TIES = "the entries of a heap differ in the numbers with which they begin"
 

@@ -16,12 +16,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from .. import hypotheses
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names
 from ..operations.iteration import iterate
 from ..operations.objects import set_contents
@@ -29,9 +29,6 @@ from ..rewrite_advice import BUFFER_LOOP, RECURSION_ADVICE
 from ..values import SymCollection, Value
 from ..values.heap import find_ancestors, find_sites
 from ..values.scopes import BoundMethod
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def require_builtins(evaluator: Evaluator, *names: str) -> None:

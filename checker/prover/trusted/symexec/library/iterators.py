@@ -14,20 +14,18 @@ from __future__ import annotations
 
 import itertools
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from .. import magnitudes
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..operations.iteration import EMPTY_TUPLE, iterate, make_iterator, map_items
 from ..operations.sorting import MISSING, apply_key
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.item_order import flatten
 from ..values.scopes import OneShotIterator, Slice
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def make_range(evaluator: Evaluator, first: Value, second: Value = MISSING, step: Value = smt.ONE, /) -> SymCollection:

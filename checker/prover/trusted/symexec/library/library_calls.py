@@ -18,12 +18,13 @@ import operator
 import sys
 from collections.abc import Iterable
 from types import GenericAlias, MethodDescriptorType, SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import CACHED_FUNCTION, field_names, is_dict_record, is_record
 from ..introspection.declared_fields import is_attrs_class
 from ..operations.records import construct_record, make_keyed_record, replace_declared_fields
@@ -36,10 +37,6 @@ from .heap_queues import call_heapq
 from .numpy_functions import NUMPY_FUNCTIONS, call_numpy, is_numpy_function, require_no_numpy_booleans
 from .printing import LOGGING_METHODS, call_logging
 from .reflection import call_getter
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 _HEAPQ_FUNCTIONS = (heapq.heapify, heapq.heappush, heapq.heappop)
 

@@ -15,7 +15,7 @@ import ast
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -24,6 +24,7 @@ from ...smt.terms import Term
 from .. import hypotheses
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..operations.array_values import (
     array_dimensions,
     array_indexes,
@@ -43,9 +44,6 @@ from ..operations.records import bind_arguments
 from ..rewrite_advice import unsupported_call
 from ..values import Value, is_array
 from ..values.item_order import flatten
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def _full(evaluator: Evaluator, shape: Value, fill_value: Value, dtype: Value = None) -> Value:

@@ -9,13 +9,14 @@ symbolic value, `LOGGER`. A logger whose handlers have code of the model is refu
 from __future__ import annotations
 
 import logging
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import magnitudes
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection import log_handlers
 from ..operations.dicts import is_defaultdict
 from ..operations.implicit_calls import require_within
@@ -24,10 +25,6 @@ from ..values import Value, components
 from ..values.constants import to_symbolic
 from ..values.preconditions import is_string
 from ..values.scopes import CAUGHT_ERROR, StarArgument
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 LOGGING_METHODS = ("debug", "info", "warning", "error", "exception", "critical", "log")
 LOGGING_KEYWORDS = {"exc_info", "stack_info", "stacklevel"}

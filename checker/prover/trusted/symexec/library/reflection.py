@@ -13,7 +13,7 @@ from abc import ABCMeta
 from collections import OrderedDict
 from enum import EnumType
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -21,12 +21,10 @@ from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import is_record
 from ..values import SETS, EnumWord, SymCollection, SymTuple, Value
 from ..values.constants import to_symbolic
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def is_instance(evaluator: Evaluator, value: Value, classes: Value, /) -> Term:

@@ -25,14 +25,14 @@ from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..extension import Extension, Proceed
+from ..flow import FALLS_THROUGH, Flow, LoopSource, Raised
 from ..introspection.names import assigned_names, walk_scope
-from ..syntax.control_flow import FALLS_THROUGH, Flow, execute_iteration
-from ..syntax.exceptions import Raised
+from ..syntax.control_flow import execute_iteration
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import LOST, find_sites
 from ..values.scopes import Scope
 from .changed_variables import order_error, rebound_names
-from .loop_sources import LoopSource, disturbs_source
+from .loop_sources import disturbs_source
 
 Additions = dict[str, list[Branch]]
 """For each variable or slot, the items that an iteration adds to it."""

@@ -21,7 +21,7 @@ from __future__ import annotations
 import ast
 from collections import deque
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, NamedTuple, cast
+from typing import NamedTuple, cast
 
 from ...smt import terms as smt
 from ...smt.terms import Term
@@ -30,24 +30,22 @@ from ..encoding import shapes
 from ..encoding.cells import Cell, to_cells
 from ..encoding.shape_inference import STORABLE_ADVICE, infer_shape, join_shapes
 from ..errors import Unsupported
+from ..evaluator import Evaluator
+from ..flow import FALLS_THROUGH, Flow, LoopSource
 from ..introspection.names import assigned_names
 from ..operations.collection_methods import APPENDING_METHODS, make_deque
 from ..operations.iteration import empty_collection, to_set
 from ..operations.objects import RENEWED, SET_ITEM, renew
 from ..operations.sequences import concatenate
 from ..rewrite_advice import BUFFER_LOOP
-from ..syntax.control_flow import FALLS_THROUGH, Flow, execute_iteration, join_jumps
+from ..syntax.control_flow import execute_iteration, join_jumps
 from ..values import Branch, SymCollection, Value
 from ..values.heap import CONSTANT, COPY_ADVICE, LOST, Sharing, Variables, Write, as_constant, find_sites
 from ..values.item_order import flatten
 from ..values.scopes import YIELDED, Exit
 from .changed_variables import only_grows, order_error, rebound_names
-from .loop_sources import CHANGES_SOURCE, SOURCE_ADVICE, LoopSource, disturbs_source, evaluate_source_again
+from .loop_sources import CHANGES_SOURCE, SOURCE_ADVICE, disturbs_source, evaluate_source_again
 from .loop_summary import LoopSummary
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 SEVERAL_COLLECTIONS = "the loop goes through several collections in a row", "write one loop for each, or make a set"
 MAX_ROUNDS = 12

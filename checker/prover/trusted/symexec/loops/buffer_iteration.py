@@ -30,13 +30,13 @@ from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..extension import Proceed
+from ..flow import Flow, Raised
 from ..introspection.names import assigned_names, mentioned_names, walk_scope
 from ..operations.iteration import iterate
 from ..operations.sorting import sort_keys
 from ..rewrite_advice import BUFFER_LOOP
 from ..state import Obligation
-from ..syntax.control_flow import Flow, execute_iteration, join_jumps
-from ..syntax.exceptions import Raised
+from ..syntax.control_flow import execute_iteration, join_jumps
 from ..translation.model_interface import STATE
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import LOST, Write

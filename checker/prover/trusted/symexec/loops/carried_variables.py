@@ -13,21 +13,18 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterable
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..operations.objects import RENEWED, renew
 from ..values import Value
 from ..values.heap import CONSTANT, COPY_ADVICE, Sharing, Variables, find_objects, forget_origins
 from . import loop_variables
 from .changed_variables import mutated_names, rebound_names
 from .loop_variables import PartPath, split_parts
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 class Carried:

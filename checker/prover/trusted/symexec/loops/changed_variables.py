@@ -12,18 +12,15 @@ it. One that has none holds an `order_error`, which is raised if the code reads 
 from __future__ import annotations
 
 import ast
-from typing import TYPE_CHECKING
 
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.names import assigned_names, mentioned_names, root_name, walk_scope
 from ..operations.collection_methods import APPENDING_METHODS, MUTATING_METHODS
 from ..rewriting.buffer_idioms import find_queue_of_removal
 from ..values.scopes import YIELDED, Scope
 from .loop_summary import ORDER_ADVICE
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def rebound_names(evaluator: Evaluator, *code: ast.AST) -> list[str]:

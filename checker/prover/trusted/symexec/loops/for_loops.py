@@ -17,15 +17,16 @@ from __future__ import annotations
 
 import ast
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
+from ..flow import FALLS_THROUGH, Flow, LoopSource
 from ..introspection.names import assigned_names, has_jump, walk_scope
 from ..operations.iteration import map_items
-from ..syntax.control_flow import FALLS_THROUGH, Flow, execute_iteration, guard_exits, join_jumps
+from ..syntax.control_flow import execute_iteration, guard_exits, join_jumps
 from ..values import SymCollection, Value
 from ..values.item_order import flatten
 from .arbitrary_iteration import summarise_loop
@@ -33,14 +34,10 @@ from .changed_variables import order_error
 from .loop_sources import (
     CHANGES_SOURCE,
     SOURCE_ADVICE,
-    LoopSource,
     disturbs_source,
     evaluate_source,
     evaluate_source_again,
 )
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def execute_for(evaluator: Evaluator, node: ast.For) -> Flow:

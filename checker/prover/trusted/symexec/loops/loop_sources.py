@@ -12,12 +12,11 @@ So a `LoopSource` lists the *slots* on which the items depend: the hidden variab
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
+from ..flow import LoopSource
 from ..introspection.names import mentioned_names
 from ..operations.iteration import iterate
 from ..values import Value, components
@@ -25,24 +24,7 @@ from ..values.heap import find_sites
 from ..values.scopes import OneShotIterator
 from .changed_variables import rebound_names
 
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
-
 CHANGES_SOURCE, SOURCE_ADVICE = "the loop changes what it iterates over", "iterate over list(...) of it"
-
-
-@dataclass
-class LoopSource:
-    """What a `for` loop iterates over. Python reads it while the loop runs, so changes of `watched` slots matter."""
-
-    node: ast.expr
-    iterable: Value
-    watched: set[str]
-    is_lazy: bool
-    """Whether the items are computed while the loop runs: by an iterator, or by the `__iter__` of an object."""
-    select: Callable[[Value], Value] = lambda items: items
-    """Returns the part of the items that is being summarised."""
 
 
 def evaluate_source(evaluator: Evaluator, node: ast.For) -> tuple[Value, LoopSource]:

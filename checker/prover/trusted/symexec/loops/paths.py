@@ -21,9 +21,9 @@ from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
 from ..extension import Extension, Proceed
+from ..flow import FALLS_THROUGH, Flow
 from ..introspection.names import walk_scope
 from ..rewriting.while_rewriting import normalise_loops
-from ..syntax.control_flow import FALLS_THROUGH, Flow
 from ..translation.handlers import Move, SymbolicProtocol
 from ..translation.methods import create_evaluator
 from .carried_variables import Carried

@@ -37,7 +37,7 @@ import ast
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial, reduce
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
@@ -47,9 +47,11 @@ from ..encoding import shapes
 from ..encoding.cells import to_cells
 from ..encoding.shape_inference import infer_shape, join_shapes
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..extension import Extension, Proceed
+from ..flow import FALLS_THROUGH, Flow
 from ..introspection.names import assigned_names
-from ..syntax.control_flow import FALLS_THROUGH, Flow, execute_iteration, join_jumps
+from ..syntax.control_flow import execute_iteration, join_jumps
 from ..values import Branch, SymCollection, Value
 from ..values.heap import Write, find_sites
 from . import loop_variables
@@ -58,9 +60,6 @@ from .changed_variables import order_error, rebound_names
 from .loop_summary import ORDER_ADVICE
 from .loop_variables import PartPath, symbols_in
 from .result_lists import OPAQUE_ITEM, diff_sequence, opaque_sequence
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 class QueueScans(Extension):

@@ -41,9 +41,9 @@ from ..encoding.shape_inference import STORABLE_ADVICE, infer_shape, join_shapes
 from ..errors import Unsupported, locate_errors, source_location
 from ..evaluator import Evaluator
 from ..extension import Extension, Proceed
+from ..flow import Flow
 from ..introspection.names import assigned_names, mentioned_names
 from ..operations.iteration import iterate, make_iterator
-from ..syntax.control_flow import Flow
 from ..translation.handlers import Handler, Move, SymbolicProtocol
 from ..translation.methods import Translated, create_evaluator
 from ..translation.model_interface import CONTROL, ME, PROCESS_CONSTANTS, SIGNAL, STATE

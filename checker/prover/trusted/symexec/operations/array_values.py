@@ -16,7 +16,6 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -25,10 +24,8 @@ from ...smt.solver import is_valid
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..values import SymCollection, Value, is_array
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 @dataclass(eq=False)

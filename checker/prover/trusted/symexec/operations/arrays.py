@@ -14,7 +14,7 @@ import ast
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -22,6 +22,7 @@ from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..rewrite_advice import ARRAY_ADVICE
 from ..values import SymCollection, SymTuple, Value, is_array
 from ..values.heap import Sharing, find_sites, forget_origins
@@ -43,9 +44,6 @@ from .dicts import get_or_default
 from .iteration import map_items
 from .objects import SET_ITEM, set_contents
 from .sequences import sequence_item
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def array_item(evaluator: Evaluator, value: SymCollection, index: Value) -> Value:

@@ -17,12 +17,12 @@ import ast
 from collections import deque
 from dataclasses import dataclass, replace
 from functools import partial, reduce
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from .. import magnitudes
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..rewrite_advice import ADVICE_BY_METHOD
 from ..values import SETS, SymCollection, Value
 from ..values.item_order import flatten_branch
@@ -36,10 +36,6 @@ from .objects import view_of
 from .removal import remove_from_list
 from .sequences import concatenate
 from .sizes import sum_items
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 SET_METHODS = {"union": ast.BitOr, "intersection": ast.BitAnd, "difference": ast.Sub}
 APPENDING_METHODS = ("append", "extend", "add", "update")

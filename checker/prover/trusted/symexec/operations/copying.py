@@ -9,19 +9,15 @@ without these origins, and so is a new object:
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..values import Value
 from ..values.heap import Sharing, find_sites, forget_origins
 from ..values.preconditions import require_data
 from .array_values import map_array
 from .dicts import default_value, is_defaultdict
 from .untracked import require_shallow
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def shallow_copy(evaluator: Evaluator, value: Value, /) -> Value:

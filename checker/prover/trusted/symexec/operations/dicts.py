@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
@@ -24,6 +23,7 @@ from ..encoding.cells import deduplicate
 from ..encoding.shape_inference import infer_shape
 from ..encoding.shapes import Entries, arbitrary_value
 from ..errors import MissingShape, Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names, is_dict_record
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import as_constant, find_ancestors
@@ -31,10 +31,6 @@ from ..values.item_order import begins_with_variables, leaves
 from ..values.preconditions import require_hashable, require_one_type
 from .iteration import empty_collection, to_set, unpack
 from .objects import view_of
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 UNKNOWN_KEYS = "keys that were read"
 """The prefix of the predicates that stand for the keys which reading has added to a defaultdict."""

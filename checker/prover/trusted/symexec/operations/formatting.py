@@ -12,7 +12,6 @@ from __future__ import annotations
 import re
 import string
 from types import FunctionType
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -20,6 +19,7 @@ from ...smt.terms import Term
 from .. import magnitudes
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names, find_field_formatters, find_formatters, has_own_formatting
 from ..values import EnumWord, SymCollection, SymString, SymTuple, Value, components, possible_words
 from ..values.constants import to_symbolic
@@ -29,10 +29,6 @@ from .dicts import is_counter
 from .implicit_calls import call_implicitly, require_within
 from .iteration import iterate, map_items
 from .records import STEP_NAME
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 _LONG_NUMBER = re.compile(r"\d{5}")
 """A width or a precision that is so large that formatting may fail for lack of memory."""

@@ -15,20 +15,16 @@ from __future__ import annotations
 import ast
 from contextlib import AbstractContextManager
 from types import FunctionType
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import magnitudes
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import user_method
 from ..introspection.definitions import find_definition
 from ..values import SymTuple, Value
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 _NO_EFFECT_ADVICE = "let it change nothing, and make the change in a method that the model calls by its name"
 

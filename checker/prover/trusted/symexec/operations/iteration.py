@@ -14,19 +14,17 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from .. import values as sym
 from ..encoding.cells import deduplicate
 from ..errors import MissingShape, Unsupported
+from ..evaluator import Evaluator
 from ..values import SETS, SymCollection, SymTuple, Value
 from ..values.item_order import last_item
 from ..values.preconditions import require_eager, require_hashable
 from ..values.scopes import OneShotIterator, Slice
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def make_iterator(evaluator: Evaluator, items: Value) -> OneShotIterator:

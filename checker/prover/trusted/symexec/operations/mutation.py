@@ -13,11 +13,12 @@ from __future__ import annotations
 import ast
 from collections import deque
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names, is_dict_record
 from ..values import SymCollection, SymTuple, Unreadable, Value
 from ..values.heap import find_ancestors
@@ -26,9 +27,6 @@ from .collection_methods import APPENDING_METHODS, MUTATING_METHODS, call_readin
 from .dicts import default_value, get_or_default, is_counter, is_defaultdict, with_all_keys
 from .iteration import iterate, map_items
 from .objects import SET_ITEM, set_contents, write_only_contents
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def call_collection_method(

@@ -13,19 +13,15 @@ An `Unreadable` is a value whose contents are not known, such as a list while a 
 from __future__ import annotations
 
 from collections.abc import Collection
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names, is_dict_record
 from ..values import Origin, SymTuple, Unreadable, Value
 from ..values.heap import LOST, Sharing, Site, Variables, Write, find_ancestors, merge_slot
 from ..values.preconditions import require_eager
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 SET_ITEM, RENEWED = "__setitem__", "renewed"
 """The `how` of a Write by an assignment to an item, and of one by `renew`."""

@@ -12,12 +12,13 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import is_dict_record
 from ..rewrite_advice import operator_advice
 from ..values import SETS, Branch, EnumWord, SymCollection, SymTuple, Value
@@ -25,10 +26,6 @@ from ..values.preconditions import order_key, require_data, require_hashable, re
 from .dicts import is_counter, is_defaultdict, merge_dicts, to_dict
 from .iteration import iterate, to_set
 from .sequences import add_sequences, repeat_sequence
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
 COUNTER_OPERATORS = {ast.Add: "+", ast.Sub: "-", ast.BitOr: "max", ast.BitAnd: "min"}

@@ -12,21 +12,18 @@ A constructor that the user has written, and `__post_init__`, are executed like 
 from __future__ import annotations
 
 import inspect
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from precede.models import Step
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names, keyed_record, require_ordinary_fields, user_method
 from ..introspection.declared_fields import NO_DEFAULT, DeclaredField, declared_fields, declares_fields, is_attrs_class
 from ..values import SymTuple, Value
 from ..values.constants import to_symbolic
 from ..values.preconditions import is_string
 from ..values.scopes import StarArgument
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 STEP_NAME = sym.Opaque("the name of a Step")
 

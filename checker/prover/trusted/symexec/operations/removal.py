@@ -13,19 +13,17 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import user_method
 from ..introspection.declared_fields import declared_fields, has_generated_equality
 from ..values import SymCollection, SymTuple, Value, components
 from ..values.preconditions import require_data
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def remove_from_list(evaluator: Evaluator, value: SymCollection, wanted: Value) -> SymCollection:

@@ -14,18 +14,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..values import SymCollection, SymTuple, Value
 from ..values.scopes import Slice
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 SLICE_ADVICE = "replace the item of process k with (*V[: k - 1], item, *V[k:]), or use a comprehension"
 

@@ -12,21 +12,18 @@ from __future__ import annotations
 
 import ast
 from functools import partial, reduce
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..values import SymCollection, SymTuple, Value
 from ..values.item_order import flatten
 from .dicts import with_all_keys
 from .iteration import iterate, map_items, to_set
 from .operators import builtin_compare
 from .sequences import concatenate
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def is_integer(value: Value) -> bool:

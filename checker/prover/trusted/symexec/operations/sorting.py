@@ -16,21 +16,17 @@ import ast
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial, reduce
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.item_order import as_integer, begins_with_variables, is_ordered_by_variables, leading_numbers, leaves
 from ..values.preconditions import sortable_condition
 from .iteration import iterate, map_items, take_head
 from .sizes import is_integer, simplify_size
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 MISSING = object()
 COMPARABLE = "the items can be compared with <"

@@ -12,13 +12,14 @@ for `__setitem__`, these methods must change nothing (see `implicit_calls`).
 from __future__ import annotations
 
 import ast
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import hypotheses, magnitudes
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import COMPARISONS, field_names, user_method
 from ..values import SymTuple, Value
 from ..values.scopes import OneShotIterator
@@ -26,9 +27,6 @@ from .array_values import to_index
 from .dicts import is_counter
 from .implicit_calls import call_bool_method, call_implicitly, call_operator, require_within
 from .sorting import MISSING
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def subscript(evaluator: Evaluator, container: Value, index: Value) -> Value:

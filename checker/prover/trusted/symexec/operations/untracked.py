@@ -17,7 +17,6 @@ from __future__ import annotations
 
 import ast
 from collections import Counter, deque
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
@@ -25,16 +24,13 @@ from .. import magnitudes
 from .. import values as sym
 from ..context import Translation
 from ..errors import FieldIsUsed
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names, has_own_formatting
 from ..values import SymCollection, SymTuple, Untracked, Value, components
 from ..values.preconditions import is_number, require_data, require_hashable
 from .formatting import is_plainly_formatted
 from .implicit_calls import require_within
 from .iteration import iterate, to_set
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 _IMMUTABLE = (int, object, tuple, frozenset)
 """The kinds of untracked values whose replacement by a tracked value can share no object with it."""

@@ -12,13 +12,13 @@ from __future__ import annotations
 
 import ast
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..dispatch import change_by_operator
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import IN_PLACE_OPERATORS, user_method
 from ..introspection.names import assigned_names
 from ..operations.array_values import WHOLE
@@ -30,9 +30,6 @@ from ..operations.special_methods import set_subscript, subscript
 from ..values import Value
 from .attributes import look_up_name
 from .expressions import evaluate_target
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def assign(evaluator: Evaluator, target: ast.expr, value: Value) -> None:

@@ -14,11 +14,12 @@ import builtins
 import inspect
 from abc import ABCMeta
 from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 from precede.models import Model
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import (
     CACHED_FUNCTION,
     field_names,
@@ -37,9 +38,6 @@ from ..rewrite_advice import unsupported_attribute
 from ..values import EnumWord, SymCollection, SymString, SymTuple, Value
 from ..values.constants import to_symbolic
 from ..values.scopes import BoundMethod, Scope
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def look_up_name(evaluator: Evaluator, name: str) -> Value:

@@ -17,10 +17,11 @@ from collections.abc import Sequence
 from contextlib import nullcontext
 from inspect import Parameter, Signature
 from types import FunctionType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.definitions import find_definition
 from ..introspection.names import Definition, find_local_names, mentioned_names, walk_scope
 from ..library.intrinsics import INTRINSICS
@@ -33,10 +34,6 @@ from ..values.constants import to_symbolic
 from ..values.heap import Sharing, as_constant, find_sites
 from ..values.scopes import YIELDED, BoundMethod, Closure, Scope, StarArgument
 from .control_flow import merge_branches
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
 """Calls are inlined, so a recursion whose end depends on unknown values would be executed for ever."""

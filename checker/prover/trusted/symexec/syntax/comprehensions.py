@@ -11,21 +11,18 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.names import assigned_names, mentioned_names
 from ..operations.dicts import to_dict
 from ..operations.iteration import EMPTY_TUPLE, iterate, make_iterator, map_items, to_set
 from ..values import Value
 from ..values.item_order import flatten
 from ..values.scopes import Scope
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def evaluate_comprehension(

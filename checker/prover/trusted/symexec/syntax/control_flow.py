@@ -14,30 +14,19 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
+from ..flow import Flow
 from ..introspection.names import assigned_names
 from ..values import Value
 from ..values.heap import Variables
 from ..values.scopes import Exit, OneShotIterator
 
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
-
-class Flow(NamedTuple):
-    """How a block ends: the condition under which it runs to its end, and its early exits."""
-
-    falls_through: Term
-    exits: list[Exit]
-
-
-FALLS_THROUGH = Flow(smt.TRUE, [])
 ONE_ITERATION = "the `while` loop ends after one turn"
 
 

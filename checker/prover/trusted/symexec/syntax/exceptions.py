@@ -16,23 +16,20 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import Term
 from ..errors import Unsupported
+from ..evaluator import Evaluator
+from ..flow import Flow, Raised
 from ..introspection.names import Node
 from ..rewrite_advice import unsupported_statement
 from ..rewriting.desugaring import insert_before_jumps
 from ..values import Intrinsic, SymTuple, Value
 from ..values.scopes import CAUGHT_ERROR
-from .control_flow import Flow, evaluate_condition
+from .control_flow import evaluate_condition
 from .statements import execute_basic
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 _PLAIN_BASES = {*KeyError.__mro__, IndexError, ValueError, RuntimeError}
 _EMPTY_CLASS = {
@@ -40,17 +37,6 @@ _EMPTY_CLASS = {
     "__static_attributes__",
 }  # fmt: skip
 """The attributes of an exception class whose body is only a docstring. Python adds some of them on first use."""
-
-
-class Raised(NamedTuple):
-    """A look-up that raises if `test` holds, and the statements that handle its error.
-
-    `first_obligation` is the number of proof obligations that were recorded before the look-up.
-    """
-
-    test: Term
-    handler: list[ast.stmt]
-    first_obligation: int
 
 
 def execute_try(evaluator: Evaluator, node: ast.Try) -> Flow:

@@ -17,12 +17,13 @@ import ast
 from collections import deque
 from collections.abc import Sequence
 from functools import partial, reduce
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...smt import terms as smt
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
 from ..introspection.classes import field_names, is_dict_record
 from ..introspection.names import Definition, assigned_names, mentioned_names
 from ..introspection.none_tests import is_never_none, is_only_tested_for_none
@@ -45,10 +46,6 @@ from ..values.preconditions import require_eager
 from ..values.scopes import BoundMethod, Closure, OneShotIterator, Slice, StarArgument
 from .attributes import look_up_name, super_attribute
 from .comprehensions import evaluate_comprehension, evaluate_conditional
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 _IDENTITY_AND_MEMBERSHIP = ast.Is | ast.IsNot | ast.In | ast.NotIn
 

@@ -13,13 +13,14 @@ from __future__ import annotations
 import ast
 import re
 import sys
-from typing import TYPE_CHECKING
 
 from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import Term
 from .. import values as sym
 from ..errors import Unsupported
+from ..evaluator import Evaluator
+from ..flow import FALLS_THROUGH, Flow
 from ..introspection.names import assigned_names, has_jump
 from ..operations.iteration import iterate
 from ..operations.mutation import ReadsTarget
@@ -32,11 +33,8 @@ from ..values.heap import find_sites
 from ..values.scopes import YIELDED, Closure, Exit
 from .assignments import evaluate_assigned, execute_augmented, execute_delete
 from .attributes import look_up_name
-from .control_flow import FALLS_THROUGH, Flow, evaluate_condition, execute_while_once
+from .control_flow import evaluate_condition, execute_while_once
 from .expressions import make_closure
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
 
 
 def execute_basic(evaluator: Evaluator, node: ast.stmt) -> Flow:

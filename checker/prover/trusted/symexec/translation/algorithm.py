@@ -28,6 +28,7 @@ from ..encoding.shape_inference import STORABLE_ADVICE, widen_without_queues
 from ..encoding.shapes import Shape
 from ..errors import MissingShape, Unsupported, first_with_others, locate_errors, source_location
 from ..evaluator import Evaluator
+from ..interpreter import Interpreter
 from ..operations.iteration import iterate
 from ..state import Obligation
 from ..values import Branch, SymTuple, Value
@@ -109,7 +110,7 @@ def _translate(model: Model, translation: Translation) -> SymbolicAlgorithm:
         before, actions, errors = (state, control, sharing), [], []
         for name in methods:
             action = Action(name, source_location(getattr(model, name)))
-            evaluator = Evaluator(translation, location=action.location)
+            evaluator = Interpreter(translation, location=action.location)
             try:
                 with locate_errors(action.location):
                     _execute_method(evaluator, model, action, (state, control), sharing)

@@ -22,11 +22,11 @@ from ...smt.solver import is_valid
 from ...smt.terms import Term
 from .. import values as sym
 from ..extension import Extension, Proceed
+from ..flow import Flow
 from ..loops.appending_loops import AppendingLoops, is_ordered_dict
 from ..operations.iteration import iterate, map_items
 from ..operations.objects import view_of
 from ..operations.sorting import sort_keys
-from ..syntax.control_flow import Flow
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import Sharing, find_sites, map_parts
 from ..values.item_order import leaves

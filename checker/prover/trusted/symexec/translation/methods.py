@@ -26,8 +26,9 @@ from ..encoding.shape_inference import STORABLE_ADVICE, infer_shape, infer_state
 from ..errors import Unsupported, source_location
 from ..evaluator import Evaluator
 from ..extension import Extension, Proceed
+from ..flow import Flow
+from ..interpreter import Interpreter
 from ..operations.iteration import iterate
-from ..syntax.control_flow import Flow
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import map_parts
 from ..values.item_order import HeadChoices
@@ -225,7 +226,7 @@ MethodTranslator = Callable[[Model, Handler, SymbolicProtocol], Translated]
 
 def create_evaluator(protocol: SymbolicProtocol, location: tuple[str, int], *extensions: Extension) -> Evaluator:
     """Return an evaluator for one method of the protocol. Earlier extensions get each operation first."""
-    evaluator = Evaluator(protocol.translation, [*extensions, ModelMethod(protocol.load)], location)
+    evaluator = Interpreter(protocol.translation, [*extensions, ModelMethod(protocol.load)], location)
     evaluator.choices = HeadChoices((ME, SENDER, NUMBER, FROM))
     return evaluator
 

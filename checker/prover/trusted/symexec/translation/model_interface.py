@@ -14,7 +14,6 @@ the parts of a stored value at which one mutable object may occur twice (see `va
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from precede.checker.core.protocols import find_hooks
 from precede.models import Message, Model, Packet, Signal
@@ -24,13 +23,10 @@ from .. import values as sym
 from ..encoding import shapes
 from ..encoding.shapes import Shape
 from ..errors import NO_REWRITE, Unsupported, locate_errors, source_location
+from ..evaluator import Evaluator
 from ..introspection.classes import is_record
 from ..values import Branch, SymCollection, SymTuple, Value
 from ..values.heap import Sharing
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 ME, SENDER, TO = (smt.variable(name, PROCESS) for name in ("me", "sender", "to"))
 NUMBER = smt.variable("number", INT)

@@ -23,11 +23,12 @@ from ...smt.terms import DEST, Term
 from .. import values as sym
 from ..errors import Unsupported, UnsupportedWhile
 from ..extension import Extension, Proceed
+from ..flow import FALLS_THROUGH, Flow
 from ..introspection.names import has_jump
 from ..loops.buffer_loops import translate_stepwise, translate_with_loops
 from ..loops.paths import ExecutionPath
 from ..loops.recursion import RecursiveCalls
-from ..syntax.control_flow import FALLS_THROUGH, ONE_ITERATION, Flow, evaluate_condition
+from ..syntax.control_flow import ONE_ITERATION, evaluate_condition
 from ..values import Value
 from .handlers import Handler, SymbolicProtocol
 from .methods import Translated, translate_method

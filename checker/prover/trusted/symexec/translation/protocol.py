@@ -16,7 +16,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
-from typing import TYPE_CHECKING
 
 from precede.models import Model
 from ...smt import terms as smt
@@ -27,6 +26,7 @@ from ..encoding import shapes
 from ..encoding.cells import to_cells
 from ..encoding.shape_inference import STORABLE_ADVICE
 from ..errors import Unsupported, first_with_others, locate_errors, source_location
+from ..evaluator import Evaluator
 from ..operations.dicts import UNKNOWN_KEYS
 from ..operations.sequences import process_with_number
 from ..values import Branch
@@ -34,10 +34,6 @@ from .bookkeeping import run_translation
 from .handlers import SINGLE_COPIES, Handler, SymbolicProtocol, Traffic, Transmission
 from .methods import MethodTranslator, message_id, messages_in, translate_method, widen_shapes, with_original_messages
 from .model_interface import CONTROL, MAX_WIDENINGS, ME, SIGNAL, STATE, require_supported_model, symbolic_message
-
-if TYPE_CHECKING:
-    from ..evaluator import Evaluator
-
 
 OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
 ONE_DELIVERY = "a step delivers at most one message"
