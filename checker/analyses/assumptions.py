@@ -19,6 +19,7 @@ from precede.checker.core.check_defaults import find_default_reading
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.problem_options import AnyModel
 from precede.checker.core.result import Result
 from precede.checker.render.report import STYLES, format_table
 from precede.checker.search.dispatch import model_check
@@ -191,15 +192,15 @@ def build_cell_bounds(model: Model, switch: str, sends: int | None = None) -> Bo
 
 
 def compute_cells(
-    spec: str, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
+    spec: AnyModel, sends: int | None = None, on_progress: Callable[[str, Progress], None] | None = None
 ) -> Iterator[Cell]:
     """Yield one model's cell for each switch. Raises KeyboardInterrupt on Ctrl-C, and the errors of `explore`."""
-    reading = find_default_reading(spec, ())
+    reading = find_default_reading(spec, ()) if isinstance(spec, str) else None
     loaded = load_model(spec, [reading.value] if reading else [])
     for switch in SWITCHES:
         bound = build_cell_bounds(loaded.model, switch, sends)
 
-        def show(progress: Progress, where: str = f"{spec} {switch}") -> None:
+        def show(progress: Progress, where: str = f"{loaded.name} {switch}") -> None:
             if on_progress is not None:
                 on_progress(where, progress)
 
@@ -214,16 +215,16 @@ def compute_cells(
         except UsageError as error:  # the model has no self-addressed messages, or none that its send can deliver
             if bound.self_addressed == SELF_ADDRESSING_MODES[0]:
                 raise
-            yield Cell(spec, switch, "not applicable", bound, note=str(error))
+            yield Cell(loaded.name, switch, "not applicable", bound, note=str(error))
         except ModelError as error:  # a fault may lead a model out of its contract
             if not any(bound.faults):
                 raise
-            yield Cell(spec, switch, "incomplete", bound, note=f"the model failed: {error}")
+            yield Cell(loaded.name, switch, "incomplete", bound, note=f"the model failed: {error}")
         else:
             if faultless is not None and faultless.transitions == result.transitions:
-                yield Cell(spec, switch, "not applicable", bound, note=NOTHING_IN_TRANSIT)
+                yield Cell(loaded.name, switch, "not applicable", bound, note=NOTHING_IN_TRANSIT)
             else:
-                yield result_to_cell(spec, switch, result)
+                yield result_to_cell(loaded.name, switch, result)
 
 
 def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:

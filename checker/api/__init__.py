@@ -21,4 +21,5 @@ def __getattr__(name: str) -> Any:
     """Load a public name on first use, so that one job does not import the others."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(".validation" if name == "several" else ".model_check", __name__), name)
+    module = "precede.checker.support.options" if name == "several" else f"{__name__}.model_check"
+    return getattr(import_module(module), name)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.job_result import JobResult
-from precede.checker.core.problem_options import Property
+from precede.checker.core.problem_options import AnyModel, Property
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.options import (
@@ -19,11 +19,12 @@ from precede.checker.support.options import (
     option,
     option_like,
     refuse_options,
+    several,
     validate,
 )
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, format_progress, text_callback
 from precede.checker.support.verdicts import Verdict
-from .jobs import library_call, name_models
+from .jobs import label_models, library_call
 from .model_check import CheckOptions
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ REPLICA_FIELDS = ("program", "answer_limit", "replica", "operations", "writers",
 class AssumptionsOptions:
     """The options of `precede assumptions`. Raises UsageError for options that conflict."""
 
-    models: tuple[str, ...] = ()
+    models: tuple[AnyModel, ...] = ()
     sends: int | None = option(
         None, "Compute every cell with at most N sends.  [default: as in the stored table]", Integer(), "N"
     )
@@ -157,8 +158,9 @@ def _collect_cells(options: AssumptionsOptions, stored: Table, progress: Progres
     from precede.checker.core.loading import load_model
     from precede.models.catalog import CATALOG
 
-    for name in options.models:
-        load_model(name)
+    models = label_models(options.models or CATALOG)
+    for model in models.values() if options.models else ():
+        load_model(model)  # a misspelt name is reported before any search
     table, show = Table(), text_callback(progress)
 
     def show_search(where: str, counts: Progress) -> None:
@@ -166,18 +168,18 @@ def _collect_cells(options: AssumptionsOptions, stored: Table, progress: Progres
 
     show(STARTING)
     try:
-        for name in options.models or CATALOG:
+        for name, model in models.items():
             table.update(stored.get_row(name).values())
             if not stored.get_row(name):
-                for cell in compute_cells(name, options.sends, show_search):
-                    table.update([cell])
+                for cell in compute_cells(model, options.sends, show_search):
+                    table.update([replace(cell, model=name)])
     except KeyboardInterrupt:
         return table, True
     return table, False
 
 
 def assumptions(
-    models: str | Path | Iterable[str | Path] = (),
+    models: AnyModel | Path | Iterable[AnyModel | Path] = (),
     *,
     sends: int | None = None,
     check: bool = False,
@@ -192,10 +194,10 @@ def assumptions(
 ) -> AssumptionsReport | ReplicaAssumptions:
     """Find out which channels, messages to oneself and faults some algorithms tolerate, or a replica does.
 
-    `models` are built-in names or "path/to/file.py:Class"; by default all built-in ones, from the stored table. The
-    options are those of `precede assumptions`. A mistake raises a `PrecedeError`.
+    Each of `models` is a built-in name, "path/to/file.py:Class", a class or an instance; by default all built-in ones
+    are shown, from the stored table. The options are those of `precede assumptions`. A mistake raises a `PrecedeError`.
     """
-    options = build_options(AssumptionsOptions, locals() | {"models": name_models(models)})
+    options = build_options(AssumptionsOptions, locals() | {"models": several(models)})
     with library_call():
         result = run_assumptions(options)
     if result.interrupted:

@@ -7,9 +7,19 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
+from precede.checker.core.problem_options import AnyModel
 from precede.checker.support.errors import UsageError
-from precede.checker.support.options import Integer, Section, build_options, option, option_like, validate
-from .jobs import library_call, name_models
+from precede.checker.support.options import (
+    Integer,
+    Section,
+    build_options,
+    join_with_commas,
+    option,
+    option_like,
+    several,
+    validate,
+)
+from .jobs import label_models, library_call
 from .simulation import DestinationCount, Load, Shape, SimulatedChannel, SimulateOptions
 
 if TYPE_CHECKING:
@@ -20,17 +30,14 @@ MAX_VALUES = 12
 """The most values in an option that lists numbers."""
 
 
-def _join_numbers(given: object) -> str:
-    return ",".join(map(str, given)) if isinstance(given, Iterable) and not isinstance(given, str) else str(given)
-
-
 @dataclass(frozen=True, kw_only=True)
 class CostOptions:
     """The options of `precede study compare`. Raises UsageError for a value out of range."""
 
-    names: tuple[str, ...]
-    processes: str = option("5,10,20", "Numbers of processes.", metavar="N,N...", convert=_join_numbers)
-    delay: str = option("0.1", "Mean delays, in seconds.", metavar="S,S...", convert=_join_numbers)
+    names: tuple[AnyModel, ...]
+    """The models. A string may add readings and parameters, as in "sa+K=20"."""
+    processes: str = option("5,10,20", "Numbers of processes.", metavar="N,N...", convert=join_with_commas)
+    delay: str = option("0.1", "Mean delays, in seconds.", metavar="S,S...", convert=join_with_commas)
     seeds: int = option(3, "Runs of each model under each load.", Integer(1, 100), "N")
     header: int = option(0, "Added for every packet; IPv4 and UDP take 28.", Integer(0, 2**16), "BYTES")
     load: Load | None = option(
@@ -77,15 +84,17 @@ def plan_cost_comparison(options: CostOptions) -> LoadComparison:
 
     sizes = _parse_numbers("--processes", options.processes, int, "10,50")
     delays = _parse_numbers("--delay", options.delay, float, "0.1,1")
-    others = {name: value for name, value in vars(options).items() if name not in ("processes", "delay", "out")}
-    comparison = LoadComparison(sizes=sizes, delays=delays, **others)
+    others = {
+        name: value for name, value in vars(options).items() if name not in ("names", "processes", "delay", "out")
+    }
+    comparison = LoadComparison(label_models(options.names), sizes=sizes, delays=delays, **others)
     prepare_folder(options.locate_folder())
     return comparison
 
 
 def _parse_numbers(flag: str, text: str, parse: Callable[[str], Any], example: str) -> list[Any]:
     try:
-        values = sorted({parse(word) for word in text.split(",")})
+        values = sorted({parse(word) for word in str(text).split(",")})
     except ValueError:
         raise UsageError(f"{flag} {text!r}: write numbers with commas between them, such as {example}") from None
     if len(values) > MAX_VALUES:
@@ -94,7 +103,7 @@ def _parse_numbers(flag: str, text: str, parse: Callable[[str], Any], example: s
 
 
 def study_compare(
-    names: str | Path | Iterable[str | Path],
+    names: AnyModel | Path | Iterable[AnyModel | Path],
     *,
     processes: int | Iterable[int] | str = CostOptions.processes,
     delay: float | Iterable[float] | str = CostOptions.delay,
@@ -115,11 +124,12 @@ def study_compare(
 ) -> LoadComparison:
     """Compare the bytes, latency and memory of models under the same loads; write a table and a figure into `out`.
 
-    `names` are built-in names or "path/to/file.py:Class", with readings and parameters as in "sa+K=20". The options are
-    those of `precede study compare`; `processes` and `delay`, in seconds, may be lists. The result has `rows`, one for
-    each run, and their means as `points`. A mistake raises a `PrecedeError`.
+    Each of `names` is a class, an instance, a built-in name or "path/to/file.py:Class"; readings and parameters may
+    follow a string, as in "sa+K=20". The options are those of `precede study compare`; `processes` and `delay`, in
+    seconds, may be lists. The result has `rows`, one for each run, and their means as `points`. A mistake raises a
+    `PrecedeError`.
     """
-    options = build_options(CostOptions, locals() | {"names": name_models(names)})
+    options = build_options(CostOptions, locals() | {"names": several(names)})
     with library_call():
         comparison, folder = plan_cost_comparison(options), options.locate_folder()
         comparison.run(folder, lambda text: None)

@@ -7,14 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, is_dataclass
+from itertools import chain, count
 from os import PathLike
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.options import (
     ByteCount,
     Section,
+    changed_fields,
     option,
     refuse_options,
     validate,
@@ -55,20 +57,46 @@ class SparkOptions:
 
 @contextmanager
 def library_call() -> Iterator[None]:
-    """Pass the signals that stop a job on to the caller, and raise EnvironmentProblem in place of an OSError."""
+    """Run a job as a library must: Ctrl-C stops it and then reaches the caller, and an OSError is one of our errors."""
     from precede.checker.support.signals import forward_signals
 
-    with forward_signals():
-        try:
-            yield
-        except OSError as error:
-            where = f"{error.filename}: " if error.filename else ""
-            raise EnvironmentProblem(f"{where}{error.strerror or error}") from error
+    with forward_signals(), translate_os_errors():
+        yield
 
 
-def name_models(models: str | PathLike[str] | Iterable[str | PathLike[str]]) -> tuple[str, ...]:
-    """Return one model, or several, as strings, for a job that loads them by name. Raises UsageError for a class."""
-    given = list(models) if isinstance(models, Iterable) and not isinstance(models, str) else [models]
-    if not all(isinstance(model, str | PathLike) for model in given):
+@contextmanager
+def translate_os_errors() -> Iterator[None]:
+    """Raise EnvironmentProblem in place of an OSError, so that `except PrecedeError` also catches a full disk."""
+    try:
+        yield
+    except OSError as error:
+        where = f"{error.filename}: " if error.filename else ""
+        raise EnvironmentProblem(f"{where}{error.strerror or error}") from error
+
+
+def name_models(models: Iterable[object]) -> tuple[str, ...]:
+    """Return the models as strings, for a job that puts them on a command line. Raises UsageError for a class."""
+    if not all(isinstance(model, str | PathLike) for model in models):
         raise UsageError('this job loads a model by its name: give a built-in one, or "path/to/file.py:Class"')
-    return tuple(map(str, given))
+    return tuple(map(str, models))
+
+
+def label_models(models: Iterable[Any]) -> dict[str, Any]:
+    """Return the models by the labels that they get in a table.
+
+    A name or a path is its own label. A class is labelled "Mine", and an instance by the fields that differ from their
+    defaults, as in "SA(K=5)". A label that is taken, or that is the name of a built-in model, gets a number.
+    """
+    from precede.models.catalog import CLASSES
+
+    labelled: dict[str, Any] = {}
+    for model in models:
+        if isinstance(model, str | PathLike):
+            labelled[str(model)] = str(model)
+            continue
+        name = model.__name__ if isinstance(model, type) else type(model).__name__
+        if is_dataclass(model) and not isinstance(model, type) and (changed := changed_fields(model)):
+            name += f"({', '.join(f'{field}={getattr(model, field)!r}' for field in changed)})"
+        candidates = chain([name], (f"{name} #{number}" for number in count(2)))
+        labelled[next(label for label in candidates if label not in labelled and label not in CLASSES)] = model
+    return labelled

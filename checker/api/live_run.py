@@ -5,12 +5,12 @@ from __future__ import annotations
 import secrets
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.job_result import JobResult
-from precede.checker.core.problem_options import ProblemOptions
+from precede.checker.core.problem_options import AnyModel, ProblemOptions
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, ModelError, UsageError
 from precede.checker.support.options import (
     SEED,
@@ -25,7 +25,7 @@ from precede.checker.support.options import (
 )
 from precede.checker.support.progress import ProgressLine, counted, text_callback
 from precede.checker.support.verdicts import Verdict, worst_exit_code
-from .jobs import library_call, name_models
+from .jobs import label_models, library_call
 from .results import save_trace
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ STOP_REASONS = {
 class LiveRunOptions:
     """The options of `precede run`. Raises UsageError for a value out of range."""
 
-    model: str
+    model: AnyModel
     processes: int = option(3, "Number of processes.", Integer(2, 32), "N")
     questions: int = option(300, "Questions in all; each gets one answer.", Integer(1, 1_000_000), "N")
     interval: float = option(0.005, "Mean time between a process's questions; 0 for no pause.", Number(), "SECONDS")
@@ -70,41 +70,49 @@ def run_live(options: LiveRunOptions, progress: ProgressLine | None = None) -> L
     from precede.checker.analyses.live.member import Assignment
     from .log_audit import AuditOptions, run_audit
 
-    values = _choose_fields(options)
+    [(name, model)] = label_models([options.model]).items()
+    values, pickled = _prepare_model(model, options)
     with tempfile.TemporaryDirectory(prefix="precede-run-") as scratch:
         logs = _prepare_logs(Path(options.out or scratch), options.processes)
         workload = options.processes, options.questions, options.interval, options.delay, options.size, options.seed
         secret = secrets.token_hex()
-        assignments = [Assignment(options.model, values, me, *workload, secret, log) for me, log in enumerate(logs, 1)]
+        assignments = [Assignment(name, values, me, *workload, secret, log, pickled) for me, log in enumerate(logs, 1)]
         run = run_group(assignments, options.time_limit, text_callback(progress))
         audit = run_audit(AuditOptions(logs=tuple(logs), together="run"), progress) if run.latencies else None
-    return LiveRunResult(options, run, audit)
+    return LiveRunResult(replace(options, model=name), run, audit)
 
 
-def _choose_fields(options: LiveRunOptions) -> dict[str, Any]:
-    """Return the fields of the model that the options set, as JSON, after making sure that it can run."""
-    from precede.checker.analyses.live.member import build_model
+def _prepare_model(spec: AnyModel, options: LiveRunOptions) -> tuple[dict[str, Any], str]:
+    """Make sure that a model can run, and return how the processes get it: `Assignment.fields` and `.pickled`.
+
+    Each process loads a named model itself, and then sets the fields. A class or an instance may exist only in the
+    caller's script or notebook, so it is pickled with its code.
+    """
+    from precede.checker.analyses.live.member import build_model, pickle_model
     from precede.checker.core.loading import load_model
     from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
     from precede.checker.runtime.core import Core
     from precede.checker.runtime.errors import AlgorithmError, SetupError
 
-    model = load_model(options.model, options.readings, options.settings).model
-    chosen = {field.name: getattr(model, field.name) for field in fields(model) if field.metadata}
-    if "@" in options.model and (options.readings or options.settings):
+    model = load_model(spec, options.readings, options.settings).model
+    is_configured = bool(options.readings or options.settings)
+    if isinstance(spec, str) and "@" in spec and is_configured:  # such as ks@oldest, which wraps ks in another model
         raise UsageError("--reading and --set cannot be given to a wrapped model here")
-    values = {} if not (options.readings or options.settings) else chosen
-    values = {name: [sorted(each) for each in v] if isinstance(v, tuple) else v for name, v in values.items()}
-    if any(not 1 <= p <= options.processes or len(group) < 2 for group in values.get("groups", ()) for p in group):
+    # The fields with metadata are the readings and parameters. JSON has lists for their sets of processes.
+    chosen = {field.name: getattr(model, field.name) for field in fields(model) if field.metadata and is_configured}
+    values = {name: [sorted(each) for each in v] if isinstance(v, tuple) else v for name, v in chosen.items()}
+    groups = getattr(model, "groups", ()) if "groups" in model.parameters() else ()
+    has_wrong_group = any(not 1 <= p <= options.processes or len(group) < 2 for group in groups for p in group)
+    if has_wrong_group and (is_configured or not isinstance(spec, str)):
         raise UsageError(f"--set groups: every group needs at least two members, numbered 1 to {options.processes}")
     try:
         with redirect_stdout_to_stderr():
-            Core(build_model(options.model, values), me=1, processes=options.processes)
+            Core(build_model(spec, values) if isinstance(spec, str) else model, me=1, processes=options.processes)
     except SetupError as error:
         raise UsageError(str(error)) from None
     except AlgorithmError as error:
         raise ModelError(str(error)) from None
-    return values
+    return (values, "") if isinstance(spec, str) else ({}, pickle_model(model))
 
 
 def _prepare_logs(folder: Path, processes: int) -> list[str]:
@@ -221,7 +229,7 @@ class LiveRunResult(JobResult):
 
 
 def run(
-    model: str | Path,
+    model: AnyModel | Path,
     *,
     processes: int = LiveRunOptions.processes,
     questions: int = LiveRunOptions.questions,
@@ -237,11 +245,11 @@ def run(
 ) -> LiveRunResult:
     """Run a model in real processes on loopback, with random delays between them, and audit their logs.
 
-    `model` is a built-in name or "path/to/file.py:Class", since each process loads it. The options are those of
-    `precede run`, with times in seconds and `size` in bytes. The verdict is about this one run. A mistake, or a failure
-    of the model, raises a `PrecedeError`.
+    `model` is a built-in name, "path/to/file.py:Class", a class or an instance. The options are those of `precede run`,
+    with times in seconds and `size` in bytes. The verdict is about this one run. A mistake, or a failure of the model,
+    raises a `PrecedeError`.
     """
-    options = build_options(LiveRunOptions, locals() | {"model": name_models([model])[0]})
+    options = build_options(LiveRunOptions, locals())
     with library_call():
         result = run_live(options)
         save_trace(result.trace, trace)

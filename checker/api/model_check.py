@@ -58,6 +58,7 @@ from precede.checker.support.progress import STARTING, Progress, ProgressLine, t
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
+from .jobs import library_call
 from .limit_options import LimitOptions
 from .results import Checked, save_other_traces, save_trace
 from .verbose_report import VerboseReport
@@ -560,10 +561,8 @@ def check(
     KeyboardInterrupt and SIGTERM ends the process.
     """
     options = build_options(CheckOptions, locals())
-    from precede.checker.support.signals import forward_signals
-
     try:
-        with forward_signals():
+        with library_call():
             result = Checked.from_report(report := run_check(options))
     except PrecedeError as error:
         save_trace(getattr(error, "trace", None), trace)  # the run in which a program fails

@@ -21,6 +21,7 @@ from precede.checker.support.options import (
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
+from .jobs import translate_os_errors
 from .limit_options import LimitOptions
 from .results import Checked, save_trace
 
@@ -173,8 +174,9 @@ def prove(
         raise UsageError(f"{model} is a claim of a paper, and no model: call prove_claims({model!r})")
     crash = int(crash) if isinstance(crash, bool) else crash
     options = build_options(ProveOptions, locals())
-    outcome = run_proof(options)
-    save_trace(outcome.trace, trace)
-    if smt2 is not None:
-        save_conditions(outcome, smt2)
+    with translate_os_errors():  # not `library_call`: after Ctrl-C, the result is returned with the verdict `open`
+        outcome = run_proof(options)
+        save_trace(outcome.trace, trace)
+        if smt2 is not None:
+            save_conditions(outcome, smt2)
     return Theorem.from_report(outcome)

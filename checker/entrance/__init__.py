@@ -23,11 +23,13 @@ from precede.checker.support.version import VERSION as __version__
 
 if TYPE_CHECKING:
     from precede.checker.analyses.ablation import AblationReport
+    from precede.checker.analyses.benchmark_reports import BenchReport
     from precede.checker.analyses.comparison import ComparisonReport
     from precede.checker.analyses.cross_check import CrossCheck
     from precede.checker.analyses.replica_assumptions import ReplicaAssumptions
     from precede.checker.api.ablation import ablate
     from precede.checker.api.assumption_table import AssumptionsReport, assumptions
+    from precede.checker.api.benchmarks import bench
     from precede.checker.api.claim_proofs import prove_claims
     from precede.checker.api.comparison import compare
     from precede.checker.api.cost_comparison import study_compare
@@ -42,13 +44,16 @@ if TYPE_CHECKING:
     from precede.checker.api.shrinking import shrink
     from precede.checker.api.simulation import simulate
     from precede.checker.api.sql_query import query
+    from precede.checker.api.throughput import ThroughputReport, study_throughput
     from precede.checker.api.tlc_check import tlc
+    from precede.checker.api.tlc_manifest import ManifestReport, tlc_all
     from precede.checker.api.trace_replay import replay, validate
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.core.bounds import Bounds
     from precede.checker.core.job_result import JobResult
     from precede.checker.core.trace import read_trace
     from precede.checker.core.trace.replay import ReplayResult
+    from precede.checker.output.demo import DemoResult, demo
     from precede.checker.papers.claim_check import ClaimsReport, claims
     from precede.checker.prover.claim_proofs import ClaimProofs
     from precede.checker.prover.minimality_result import MinimalityResult
@@ -67,15 +72,18 @@ __all__ = [
     "AblationReport",
     "AssumptionsReport",
     "AuditResult",
+    "BenchReport",
     "Bounds",
     "Checked",
     "ClaimProofs",
     "ClaimsReport",
     "ComparisonReport",
     "CrossCheck",
+    "DemoResult",
     "JobResult",
     "LiveRunResult",
     "LoadComparison",
+    "ManifestReport",
     "MinimalityResult",
     "PrecedeError",
     "QueryResult",
@@ -87,15 +95,18 @@ __all__ = [
     "StopReason",
     "StudyReport",
     "Theorem",
+    "ThroughputReport",
     "TlaTrace",
     "ValidationResult",
     "__version__",
     "ablate",
     "assumptions",
     "audit",
+    "bench",
     "check",
     "claims",
     "compare",
+    "demo",
     "explore",
     "minimal",
     "prove",
@@ -110,7 +121,9 @@ __all__ = [
     "study",
     "study_claims",
     "study_compare",
+    "study_throughput",
     "tlc",
+    "tlc_all",
     "validate",
 ]
 
@@ -118,15 +131,18 @@ _MODULES = {
     "AblationReport": "analyses.ablation",
     "AssumptionsReport": "api.assumption_table",
     "AuditResult": "audit.output.report",
+    "BenchReport": "analyses.benchmark_reports",
     "Bounds": "core.bounds",
     "Checked": "api.results",
     "ClaimProofs": "prover.claim_proofs",
     "ClaimsReport": "papers.claim_check",
     "ComparisonReport": "analyses.comparison",
     "CrossCheck": "analyses.cross_check",
+    "DemoResult": "output.demo",
     "JobResult": "core.job_result",
     "LiveRunResult": "api.live_run",
     "LoadComparison": "simulation.compare.report",
+    "ManifestReport": "api.tlc_manifest",
     "MinimalityResult": "prover.minimality_result",
     "PrecedeError": "support.errors",
     "QueryResult": "spark.explore.queries",
@@ -138,14 +154,17 @@ _MODULES = {
     "StopReason": "support.stop_reason",
     "StudyReport": "simulation.study.report",
     "Theorem": "api.proof",
+    "ThroughputReport": "api.throughput",
     "TlaTrace": "tlc.traces.tla_trace",
     "ValidationResult": "tlc.cross_check.trace_validation",
     "ablate": "api.ablation",
     "assumptions": "api.assumption_table",
     "audit": "api.log_audit",
+    "bench": "api.benchmarks",
     "check": "api.model_check",
     "claims": "papers.claim_check",
     "compare": "api.comparison",
+    "demo": "output.demo",
     "explore": "api.exploration",
     "minimal": "api.minimality_check",
     "prove": "api.proof",
@@ -160,7 +179,9 @@ _MODULES = {
     "study": "api.paper_study",
     "study_claims": "api.paper_study",
     "study_compare": "api.cost_comparison",
+    "study_throughput": "api.throughput",
     "tlc": "api.tlc_check",
+    "tlc_all": "api.tlc_manifest",
     "validate": "api.trace_replay",
 }
 

@@ -1,19 +1,27 @@
-"""`precede demo`: check three algorithms, draw a counterexample to a broken one, and cross-check with TLC."""
+"""The tour that `precede demo` prints and `precede.demo` returns, in three parts.
+
+It checks three published algorithms; it draws the shortest run in which a broken variant of one violates causal order;
+and it lets TLC, the model checker of TLA+, confirm a result. The variant is selected by a *reading*: an interpretation
+of an ambiguous step in the algorithm's paper. The module is here, and not in `api`, because it renders a page.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from rich.text import Text
 
+from precede.checker.api.jobs import library_call
+from precede.checker.api.output_files import probe_folder
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.job_result import JobResult
 from precede.checker.core.problem import STATE_SEARCH
 from precede.checker.core.problem_options import build_problem
 from precede.checker.core.result import Result
-from precede.checker.core.trace import write_trace
+from precede.checker.core.trace import Trace, read_trace, write_trace
 from precede.checker.output.viewer import build_document, render_page
 from precede.checker.papers.tasks import fast_java_startup
 from precede.checker.render import draw_diagram
@@ -21,9 +29,10 @@ from precede.checker.render.report import describe_bounds, format_table
 from precede.checker.render.run_report import counterexample_lines
 from precede.checker.search.dispatch import check_problem
 from precede.checker.search.outcome import CheckOutcome
-from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem
 from precede.checker.support.files import write_text
 from precede.checker.support.formats import DEMO
+from precede.checker.support.options import FilePath, require_allowed
 from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
@@ -46,7 +55,52 @@ PAGE_FILE = "precede-demo.html"
 Printer = Callable[[str | Text], None]
 
 
-def run_demo(folder: Path, print_line: Printer, progress: ProgressLine) -> tuple[int, dict[str, Any]]:
+@dataclass(frozen=True, repr=False)
+class DemoResult(JobResult):
+    """The result of `demo`: its `text`, its JSON `document`, and the `trace` of the broken algorithm."""
+
+    text: list[str | Text]
+    document: dict[str, Any]
+    trace: Trace | None
+    as_claimed: bool
+    """Whether the published algorithms hold, the broken one does not, and TLC, if it ran, agrees."""
+
+    @property
+    def exit_code(self) -> int:
+        """0 if everything is as claimed, else 1."""
+        return HOLDS if self.as_claimed else DISAGREE
+
+    @property
+    def verdict(self) -> str:
+        """`agree` if everything is as claimed, else `disagree`."""
+        return Verdict.AGREE if self.as_claimed else Verdict.DISAGREE
+
+    def lines(self) -> list[str | Text]:
+        """Return what the command prints."""
+        return self.text
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede demo`."""
+        return self.document
+
+
+def demo(*, into: str | Path = ".") -> DemoResult:
+    """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed.
+
+    This is `precede demo`: it writes a trace, a drawing and a page into the folder `into`. Raises a `PrecedeError` if
+    they cannot be written.
+    """
+    require_allowed("into", into, FilePath())
+    folder = Path(into)
+    text: list[str | Text] = []
+    with library_call():
+        probe_folder(folder, "--into", TRACE_FILE, DRAWING_FILE, PAGE_FILE)
+        exit_code, document = run_demo(folder, text.append, None)
+        trace = read_trace(folder / TRACE_FILE) if document["broken"]["verdict"] == Verdict.VIOLATED else None
+    return DemoResult(text, document, trace, exit_code == HOLDS)
+
+
+def run_demo(folder: Path, print_line: Printer, progress: ProgressLine | None) -> tuple[int, dict[str, Any]]:
     """Run the demo, and write a trace, a drawing and a page into `folder`. Return the exit code and the JSON document.
 
     The exit code is 0 when everything is as the algorithms claim, and 1 otherwise. Without Java, TLC is skipped.
@@ -91,7 +145,9 @@ def run_demo(folder: Path, print_line: Printer, progress: ProgressLine) -> tuple
     return (0 if as_claimed and all(row.equal for row in table) else 1), document
 
 
-def check_model(model: str, bounds: Bounds, progress: ProgressLine, readings: tuple[str, ...] = ()) -> CheckOutcome:
+def check_model(
+    model: str, bounds: Bounds, progress: ProgressLine | None, readings: tuple[str, ...] = ()
+) -> CheckOutcome:
     """Search all global states of a built-in model and check the properties that its paper claims."""
     problem = build_problem(model, bounds.processes, bounds.sends, readings=readings)
     found = check_problem(replace(problem, search=STATE_SEARCH), progress)
@@ -99,7 +155,7 @@ def check_model(model: str, bounds: Bounds, progress: ProgressLine, readings: tu
     return found
 
 
-def check_broken_model(folder: Path, progress: ProgressLine) -> tuple[Result, list[Text]]:
+def check_broken_model(folder: Path, progress: ProgressLine | None) -> tuple[Result, list[Text]]:
     """Check the broken reading and write its counterexample to files. Return the result and the run as text."""
     found = check_model(BROKEN_MODEL, CHECK_BOUNDS, progress, (BROKEN_READING,))
     if found.trace is None:
@@ -111,7 +167,7 @@ def check_broken_model(folder: Path, progress: ProgressLine) -> tuple[Result, li
     return found.result, counterexample_lines(found.trace)
 
 
-def cross_check_with_tlc(progress: ProgressLine) -> tuple[Result, Any]:
+def cross_check_with_tlc(progress: ProgressLine | None) -> tuple[Result, Any]:
     """Return our result and TLC's for one model. Raises EnvironmentProblem without Java or TLC."""
     found = check_model(TLC_MODEL, TLC_BOUNDS, progress)
     readings, properties = found.problem.calls.loaded.readings, found.problem.properties

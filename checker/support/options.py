@@ -13,6 +13,7 @@ from dataclasses import MISSING, Field, dataclass, field, fields, replace
 from enum import StrEnum
 from math import inf
 from numbers import Integral, Real
+from os import PathLike
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from .errors import UsageError
@@ -178,13 +179,22 @@ def require_allowed(keyword: str, value: Any, rule: Rule | None) -> None:
     elif isinstance(rule, Duration):
         if not (isinstance(value, Real) and 0 < float(value) < inf):
             raise UsageError(f"{keyword}={value!r}: give a positive number of seconds")
+    elif isinstance(rule, FilePath):
+        if value is not None and not all(isinstance(path, str | PathLike) for path in several(value)):
+            raise UsageError(f"{keyword}={value!r}: give a path")
     elif isinstance(rule, tuple) and value not in rule:
         raise UsageError(f"{flag} {value}: choose one of {', '.join(map(str, rule))}")
 
 
 def several(given: Any) -> tuple[Any, ...]:
     """Return one value, or several, as a tuple."""
-    return (given,) if isinstance(given, str) or callable(given) else tuple(given)
+    is_one = isinstance(given, str) or callable(given) or not isinstance(given, Iterable)
+    return (given,) if is_one else tuple(given)
+
+
+def join_with_commas(given: Any) -> str | None:
+    """Return one value, or several, as the command line lists them: [5, 10] becomes "5,10". None stays None."""
+    return None if given is None else ",".join(map(str, several(given)))
 
 
 def as_settings(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ...]:

@@ -3,8 +3,10 @@
 import pytest
 
 import precede
+from precede.checker.analyses import audit_benchmark
 from precede.checker.analyses.audit_workloads import KEY_ATTRIBUTE, write_offsets, write_spans
 from precede.checker.cli import run
+from tests.common.support.json_validation import find_schema_errors
 
 
 def test_the_spans_have_only_the_planted_violations(tmp_path):
@@ -31,3 +33,13 @@ def test_options_that_do_not_fit_are_refused(options):
 def test_the_command_compares_with_the_window_query(capsys):
     assert run(["bench", "--audit", "sequence", "--size", "20K", "--master", "local[2]"]) == 0
     assert capsys.readouterr().out.count("found exactly") == 2
+
+
+def test_the_result_has_the_declared_format_and_is_refused_if_a_violation_was_missed(monkeypatch):
+    timing = audit_benchmark.AuditTiming("precede", 500, seconds=1.0, is_exact=True)
+    monkeypatch.setattr(audit_benchmark, "measure_audits", lambda case, sizes, *_: [timing] * len(sizes))
+    document = precede.bench(audit="spans", size=[500, "1K"]).json
+    assert len(document["timings"]) == 2 and find_schema_errors(document) == []
+    timing.is_exact = False
+    with pytest.raises(precede.PrecedeError, match="differ from the planted"):
+        precede.bench(audit="spans")

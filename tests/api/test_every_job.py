@@ -15,8 +15,11 @@ import pytest
 
 import precede
 from precede.checker.cli import cli, run
+from precede.checker.cli.commands.tlc import tlc_all
 from precede.checker.support.verdicts import Verdict
+from precede.models import Step
 from precede.models.rst import RST
+from precede.models.sa import SA
 
 RELEASED = Path(__file__).parents[1] / "released" / "39dc329b"
 STUDIES = [f"study {name}" for name in ("jang", "prs", "sa", "gk", "ks")]
@@ -24,6 +27,8 @@ FUNCTIONS = {
     "prove": ["prove", "prove_claims"],
     "study claims": ["study_claims"],
     "study compare": ["study_compare"],
+    "study throughput": ["study_throughput"],
+    "tlc --all": ["tlc_all"],
     **{name: ["study"] for name in STUDIES},
 }
 """The functions of a command, unless it has one that is named as its last word."""
@@ -31,7 +36,7 @@ NO_JOBS = {
     *("list", "node", "schema", "teach", "step", "study columns", "study plots"),  # they show what exists
     *(f"trace {word}" for word in ("show", "draw", "scenario", "export", "import", "html", "inputs")),
     *("trace gallery", "trace examples"),
-    *("demo", "bench", "study throughput", "warm-cache"),  # they are about precede itself
+    "warm-cache",  # it has no result
 }
 ONLY_COMMAND = {
     "tlc": {"duplicate", "lose", "crash", "restart", "partial_sends"},  # refused: no specification has faults
@@ -48,7 +53,7 @@ def list_jobs(group=cli, prefix=""):
             yield prefix + word, command
 
 
-JOBS = dict(list_jobs())
+JOBS = dict(list_jobs()) | {"tlc --all": tlc_all}
 
 
 def name_functions(job):
@@ -103,6 +108,16 @@ CASES = [
     case(f"study simulate null {SHORT_FLAGS}", "violated", "null", **SHORT),
     case(f"study compare rst {SHORT_FLAGS} --seeds 2", "not applicable", "rst", seeds=2, **SHORT),
     case("study claims study", "not applicable", "study"),
+    case("bench rst --sends 1..1 --engine states", "not applicable", "rst", sends=range(1, 2), engine="states"),
+    case(
+        "study throughput --algorithms rst --processes 3 --deliveries 100",
+        "not applicable",
+        algorithms=["rst"],
+        processes=3,
+        deliveries=100,
+    ),
+    case("demo", "agree", marks=EXTERNAL),
+    case("tlc --all RST-1b", "agree", "RST-1b", marks=EXTERNAL),
     case("tlc rst --sends 2", "holds", "rst", sends=2, marks=EXTERNAL),
     case("trace validate sa-trace.json", "agree", "sa-trace.json", marks=EXTERNAL),
 ]
@@ -119,7 +134,7 @@ def inputs(tmp_path, monkeypatch):
 
 
 def drop_measurements(document):
-    text = re.sub(r'"\w*(seconds|memory|cpu|questions)\w*": [\d.e-]+', "", json.dumps(document))
+    text = re.sub(r'"\w*(second|memory|cpu|questions)\w*": [\d.e-]+', "", json.dumps(document))
     return list(document) if document["format"] == "precede-run" else text
 
 
@@ -133,6 +148,27 @@ def test_a_function_returns_the_result_of_its_command(line, function, arguments,
     document = json.loads(capsys.readouterr().out)
     if isinstance(next(iter(arguments), ""), str):  # a class is named differently
         assert drop_measurements(result.json) == drop_measurements(document)
+
+
+@pytest.mark.slow
+def test_a_class_that_no_other_process_can_import_runs():
+    class Unordered(RST):
+        def receive(self, state, packet):
+            return Step(state, delivered=[packet.message])
+
+    assert precede.run(Unordered, questions=200).verdict == "violated"
+    result = precede.run(SA(K=5), questions=10)
+    assert (result.verdict, result.json["model"]) == ("holds", "SA(K=5)")
+
+
+@pytest.mark.slow
+def test_classes_and_instances_get_the_results_of_their_names_under_labels_of_their_own(tmp_path):
+    rows = precede.study_compare(["sa+K=4", SA(K=4), SA, SA], seeds=1, engine="model", out=tmp_path, **SHORT).rows
+    assert [row["model"] for row in rows] == ["sa+K=4", "SA(K=4)", "SA", "SA #2"]
+    assert rows[0]["bytes"] == rows[1]["bytes"] and rows[2]["bytes"] == rows[3]["bytes"]
+    table = precede.assumptions(["rst", RST], sends=1).table
+    by_name, by_class = ([cell.verdict for cell in table.get_row(label).values()] for label in ("rst", "RST"))
+    assert by_name == by_class and len(by_class) == 9
 
 
 def test_an_audit_says_holds_or_violated_besides_the_class_of_each_execution(tmp_path):
@@ -158,7 +194,13 @@ def test_a_notebook_shows_the_text_of_a_result_as_text(tmp_path):
 @pytest.mark.parametrize(
     ("call", "message"),
     [
-        (lambda: precede.run(RST), "by its name"),
+        (lambda: precede.run(RST(), reading="RST-1b"), "already has its readings"),
+        (lambda: precede.bench(RST), "by its name"),
+        (lambda: precede.bench("rst", sends=range(1, 9, 2)), "from fewer sends to more"),
+        (lambda: precede.bench("rst", against="nusmv"), "choose one of tlc, spin"),
+        (lambda: precede.tlc_all("unheard-of"), "no run of the manifest"),
+        (lambda: precede.study_throughput(algorithms=["bss"]), "are compiled"),
+        (lambda: precede.demo(into="no/such/folder"), "no such folder"),
         (lambda: precede.run("rst", processes=1), "2 to 32"),
         (lambda: precede.prove("C-KS-T4"), "prove_claims"),
         (lambda: precede.replay(None), "give the trace"),

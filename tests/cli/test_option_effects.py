@@ -56,6 +56,7 @@ VALUES = {
     "--master": "local[1]", "--memory": "1G", "--model": "clocks.py:Clocks", "--process": "2",
     "--messages": "none", "--sender": "to", "--receiver": "from", "--interval": "0.5", "--delay": "0.5",
     "--dependence": "0.5", "--send": "note", "--receive": "note", "--deliver": "note", "--other": "deliver",
+    "--rounds": "2",
     "--key": "account", "--sequence": "offset", "--skew": "9", "--format": "NDJSON", "--field": "process=account",
 }  # fmt: skip
 """The value with which an option is tried, where the one that its type suggests would not do."""
@@ -91,7 +92,7 @@ BENCHMARKS = (
     "precede.checker.analyses.benchmark:measure_precede",
     "precede.checker.analyses.growth:measure_growth",
     "precede.checker.analyses.audit_benchmark:measure_audits",
-    "precede.checker.cli.commands.runtime_bench:measure_throughput",
+    "precede.checker.analyses.live.benchmark:measure_throughput",
 )
 NO_DIAGRAM = {"--ascii": "this mode prints no diagram"}
 NO_SPARK = dict.fromkeys(("--master", "--memory"), "a mode of its own tries it")
@@ -233,7 +234,7 @@ SLOW_MODES = [
     Mode("bench rst", unseen=NOT_REACHED | LATER_TOOLS, stops_at=BENCHMARKS),
     Mode("bench rst --sends 1..2", {"--sends": "1..3"}, NOT_REACHED, BENCHMARKS),
     Mode("bench --runtime", unseen=NOT_REACHED, stops_at=BENCHMARKS),
-    Mode("bench --audit spans", stops_at=BENCHMARKS),
+    Mode("bench --audit spans", unseen=NOT_REACHED, stops_at=BENCHMARKS),
     Mode("growth rst", {"--from": "2"}, NOT_REACHED, BENCHMARKS),
     Mode("tlc rst --sends 2 --write-spec spec", {"--write-spec": "other"}, NO_DIAGRAM | OTHER_TLC_COMMANDS),
 ]

@@ -14,13 +14,15 @@ import random
 import socket
 import sys
 import time
+from base64 import b64decode, b64encode
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import Any, NamedTuple, TextIO
 
 from precede.checker.runtime.algorithms import load_model
-from precede.checker.runtime.errors import AlgorithmError, NodeError
+from precede.checker.runtime.errors import AlgorithmError, NodeError, SetupError
 from precede.checker.runtime.node import Node, connect
+from precede.checker.support.errors import UsageError
 from precede.models import Model
 from .conversations import HEADER, count_deliveries, plan_conversations
 from .delays import DelayingProxy
@@ -44,6 +46,7 @@ class Assignment(NamedTuple):
     seed: int
     secret: str
     log: str
+    pickled: str = ""
 
 
 def build_model(name: str, fields: dict[str, Any]) -> Model:
@@ -53,10 +56,37 @@ def build_model(name: str, fields: dict[str, Any]) -> Model:
     return replace(model, **values) if values else model
 
 
+def pickle_model(model: Model) -> str:
+    """Return a model together with its code, in base 64. Raises UsageError if it uses a lock or an open file."""
+    # The checker is imported late, so that a member with a named model starts quickly.
+    from precede.checker.core.loading.transfer import dump_with_code
+    from precede.checker.core.model_calls.hidden_state import find_variables
+
+    try:
+        data = dump_with_code(model, model, [value for _, value in find_variables(model).values()])
+    except Exception as error:
+        raise UsageError(
+            f"{type(model).__name__} cannot be copied into other processes ({error}): put the class into a file, and "
+            'give "path/to/file.py:Class"'
+        ) from None
+    return b64encode(data).decode()
+
+
+def _load_assigned_model(assignment: Assignment) -> Model:
+    if not assignment.pickled:
+        return build_model(assignment.model, assignment.fields)
+    from precede.checker.core.loading.transfer import load_with_code
+
+    try:
+        return load_model(load_with_code(b64decode(assignment.pickled)))  # only our parent can write to our input
+    except ImportError as error:
+        raise SetupError(f"{assignment.model} cannot be loaded: {error}") from error
+
+
 class _Member:
     def __init__(self, assignment: Assignment, output: TextIO) -> None:
         self._assignment, self._output = assignment, output
-        self._model = build_model(assignment.model, assignment.fields)
+        self._model = _load_assigned_model(assignment)
         self._plan = plan_conversations(self._model, assignment.processes, assignment.questions, assignment.seed)
         self._draw = random.Random(f"{assignment.seed}:{assignment.me}")
         self._latencies: list[float] = []

@@ -14,13 +14,14 @@ import click
 from precede.checker.api.cost_comparison import CostOptions, plan_cost_comparison
 from precede.checker.api.paper_study import StudyOptions, run_study, study_claims
 from precede.checker.api.simulation import SimulateOptions, run_simulation
+from precede.checker.api.throughput import ThroughputOptions, run_throughput
 from precede.checker.spark.storage import parse_storage_path
-from precede.checker.support.errors import ModelError, UsageError
+from precede.checker.support.errors import ModelError
 from precede.checker.support.progress import ProgressLine
 from ..common import completion
 from ..common.declared_options import apply_options, declared_option, declared_options
-from ..common.options import STDOUT, json_option, model_argument, probe_targets, write_json
-from ..common.result_output import report
+from ..common.options import STDOUT, json_option, model_argument, probe_targets
+from ..common.result_output import report, run_and_report
 from .programs import program_options
 
 STUDIES = {
@@ -118,34 +119,11 @@ def columns() -> None:
 
 
 @study.command()
-@click.option("--processes", default="10,20,30,40,50", show_default=True, metavar="N,N...", help="Process counts.")
-@click.option("--deliveries", type=click.IntRange(min=100), default=20_000, show_default=True, metavar="D",
-              help="The approximate number of deliveries in each run.")  # fmt: skip
-@click.option("--algorithms", metavar="NAME,NAME...", help="The algorithms.  [default: all compiled ones]")
+@declared_options(ThroughputOptions)
 @json_option
-def throughput(processes: str, deliveries: int, algorithms: str | None, json_target: str | None) -> None:
+def throughput(json_target: str | None, **values: Any) -> int:
     """Measure the compiled algorithms: deliveries in a second of CPU time, by algorithm, load and size."""
-    from precede.checker.render.report import format_table, make_console
-    from precede.checker.simulation.compiled.kernels import KERNELS
-    from precede.checker.simulation.compiled.throughput import measure_throughput, table_rows
-    from precede.checker.support.formats import THROUGHPUT
-
-    probe_targets(json_target)
-    try:
-        sizes = [int(n) for n in processes.split(",")]
-    except ValueError:
-        raise UsageError(f"--processes {processes}: write numbers such as 10,50") from None
-    names = algorithms.split(",") if algorithms is not None else list(KERNELS)
-    if set(names) - set(KERNELS):
-        raise UsageError(f"--algorithms {algorithms}: only {', '.join(KERNELS)} are compiled")
-    with ProgressLine() as progress:
-        measured = measure_throughput(names, sizes, deliveries, progress.update)
-    if json_target != "-":
-        out = make_console()
-        out.print("deliveries in a second of CPU time, each with its share of the sends; delays and intervals 0.1 s")
-        for line in format_table(table_rows(measured), right=range(2, 2 + len(sizes))):
-            out.print(line)
-    write_json(json_target, THROUGHPUT.document(measured=[each._asdict() for each in measured]))
+    return run_and_report(run_throughput, ThroughputOptions(**values), None, json_target)
 
 
 @program_options()

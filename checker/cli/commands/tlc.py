@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -29,9 +28,6 @@ from ..common.options import (
 )
 from ..common.result_output import run_and_report
 from ..help.pages import improve_help
-
-if TYPE_CHECKING:
-    from precede.checker.tlc.cross_check.manifest_runs import EntryResult
 
 jar_option = declared_option(TlcOptions, "jar")
 tlc_options = apply_options(
@@ -116,37 +112,27 @@ def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None,
     expected, 1 when something is not, 3 when a run is incomplete or missing.
     """
     probe_targets(json_target)
-    from precede.checker.render.report import format_table
-    from precede.checker.support.java import find_jar, find_java
-    from precede.checker.tlc.cross_check import manifest_runs
-    from precede.checker.tlc.cross_check.manifest import read_manifest
+    from precede.checker.api.tlc_manifest import ManifestReport
 
-    runs = manifest_runs.select_runs(read_manifest(), wanted)
-    find_java(), find_jar(jar)
-    outcomes: list[EntryResult] = []
-    interrupted = ""
-    out = console_for(json_target)
-    columns = manifest_runs.compute_column_widths(runs)
+    result, out, interrupted = ManifestReport(wanted, time_limit, jar), console_for(json_target), ""
 
-    def print_row(cells: Sequence[str]) -> None:
-        out.print(format_table([cells], right=manifest_runs.NUMERIC_COLUMNS, widths=columns)[0])
+    def print_at_once(line: object) -> None:
+        out.print(line)
         out.file.flush()  # into a pipe or a file as well
 
-    print_row(manifest_runs.COLUMN_TITLES)
+    print_at_once(result.format_row(None))
     try:
-        for number, run in enumerate(runs, 1):
+        for number, run in enumerate(result.runs, 1):
             with ProgressLine() as progress:
-                progress.update(f"{number} of {len(runs)}: {run.name}")
-                outcomes.append(manifest_runs.run_entry(run, time_limit, jar=jar))
-            print_row(manifest_runs.format_row(outcomes[-1]))
+                progress.update(f"{number} of {len(result.runs)}: {run.name}")
+                result.execute(run)
+            print_at_once(result.format_row(result.outcomes[-1]))
     except KeyboardInterrupt:
         interrupted = f"; interrupted in {run.name}"
     finally:  # report the finished runs in any case
-        unexpected = sum(bool(outcome.differences) for outcome in outcomes)
-        done = f"{len(outcomes)} of {len(runs)} runs done, {len(outcomes) - unexpected} as expected"
-        out.print(f"\n{done}{interrupted}")
-        write_json(json_target, manifest_runs.runs_json(outcomes))
-    return manifest_runs.exit_code(outcomes, len(runs))
+        out.print(f"\n{result.summarize()}{interrupted}")
+        write_json(json_target, result.as_json())
+    return result.exit_code
 
 
 improve_help(tlc_all, "tlc --all")

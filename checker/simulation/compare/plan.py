@@ -10,7 +10,7 @@ import json
 import math
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.loading.digest import model_digest
 from precede.checker.core.loading.user_code import format_exception, redirect_stdout_to_stderr
+from precede.checker.core.problem_options import AnyModel
 from precede.checker.support.errors import ModelError, PrecedeError, UsageError
 from precede.checker.support.files import read_bytes, write_text
 from precede.checker.support.progress import REFRESH_SECONDS
@@ -33,14 +34,18 @@ MAX_MODELS = 8
 """The number of colours that the plot has."""
 
 
-def load_candidates(names: Sequence[str]) -> dict[str, LoadedModel]:
+def load_candidates(names: Sequence[str] | Mapping[str, AnyModel]) -> dict[str, LoadedModel]:
     """Load the models, keyed by name. Readings and parameters follow a name after plus signs: `sa+K=20+SA-2b`.
 
+    A mapping gives each model, which may be a class or an instance, under its name in the results.
     Raises UsageError or SpecificationError, as `load_model` does.
     """
     if len(names) > MAX_MODELS:
         raise UsageError(f"{len(names)} models: compare at most {MAX_MODELS} at a time")
-    return {name: _load_candidate(name) for name in names}
+    models = names if isinstance(names, Mapping) else {name: name for name in names}
+    return {
+        name: _load_candidate(model) if isinstance(model, str) else load_model(model) for name, model in models.items()
+    }
 
 
 def _load_candidate(name: str) -> LoadedModel:

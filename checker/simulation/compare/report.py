@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -10,6 +10,7 @@ from typing import Any
 from rich.text import Text
 
 from precede.checker.core.job_result import JobResult
+from precede.checker.core.problem_options import AnyModel
 from precede.checker.render.report import format_table
 from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_bytes, write_text
@@ -43,8 +44,8 @@ class LoadComparison(JobResult):
     trace = None
 
     def __init__(
-        self, names: Sequence[str], sizes: Sequence[int], delays: Sequence[float], seeds: int, header: int,
-        engine: str, verbose: bool, warmup: int | None, measured: int | None, **workload: Any,
+        self, names: Sequence[str] | Mapping[str, AnyModel], sizes: Sequence[int], delays: Sequence[float], seeds: int,
+        header: int, engine: str, verbose: bool, warmup: int | None, measured: int | None, **workload: Any,
     ) -> None:  # fmt: skip
         models = plan.load_candidates(names)
         for name, loaded in models.items():

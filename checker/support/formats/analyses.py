@@ -65,6 +65,25 @@ BENCH = Format(
     },
 )
 
+AUDIT_BENCH = Format(
+    "precede-audit-bench",
+    1,
+    {
+        "machine": (dict[str, str | int | None], "a description of the machine"),
+        "case": (Literal["spans", "sequence", "frequent-key"], "the kind of log that was generated and audited"),
+        "timings": (list, "one for each size and tool"),
+        "timings[].tool": (str, '"precede", or "window query" for a query written by hand'),
+        "timings[].size": (int, "the bytes of spans, or else the number of rows"),
+        "timings[].start": (float, "when the run began, in seconds since 1970"),
+        "timings[].seconds": (float, "wall clock, with Spark already started"),
+        "timings[].cpu_seconds": (float, "processor time of the driver and the processes that it has started"),
+        "timings[].driver_memory": (int, "the peak memory of the driver's Python and Java together, in bytes"),
+        "timings[].worker_memory": (int, "the peak memory of the largest Python worker, in bytes"),
+        "timings[].longest_task": (float, "the seconds of the longest Spark task"),
+        "timings[].is_exact": (bool, "whether it found each planted violation once, and nothing else"),
+    },
+)
+
 GROWTH = Format(
     "precede-growth",
     1,

@@ -1,0 +1,300 @@
+"""Timing precede itself: the options of `precede bench`, and the function `precede.bench`.
+
+The options select one of five modes. `plan_benchmark` checks that the mode can run on this machine, and returns an
+object from `analyses/benchmark_reports.py`, which then measures and is the result.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+import shutil
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal, get_args
+
+from precede.checker.core.bounds import Bounds, Channel, Dests
+from precede.checker.core.problem import DEFAULT_PROCESSES
+from precede.checker.core.problem_options import ProblemOptions
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.options import (
+    Duration,
+    Integer,
+    build_options,
+    option,
+    option_like,
+    refuse_options,
+    refuse_other_options,
+    require_allowed,
+    several,
+    validate,
+)
+from .jobs import library_call, name_models
+
+if TYPE_CHECKING:
+    from precede.checker.analyses.benchmark_reports import BenchReport
+
+AuditCase = Literal["spans", "sequence", "frequent-key"]
+OtherTool = Literal["tlc", "spin"]
+MeasuredEngine = Literal["histories", "histories by symmetry", "states", "tlc"]
+
+DEFAULT_SENDS = 5
+DEFAULT_WORKERS = 2
+DEFAULT_SECONDS = 60.0
+DEFAULT_SIZES = {"spans": ("50M", "500M"), "sequence": ("5M",), "frequent-key": ("5M",)}
+"""The sizes of the generated logs, for each case of --audit."""
+FACTORS = {"": 1, "K": 10**3, "M": 10**6, "G": 10**9}
+RANGE_OPTIONS = ("channel", "readings", "engines")
+"""The fields that only a range of sends uses."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class BenchOptions:
+    """The options of `precede bench`. Raises UsageError for one that is out of range, or that the mode would ignore.
+
+    The first of these that applies is the mode: `audit_case` times audits on Spark; `runtime` times the library that
+    runs a model over TCP; a range of `sends` times the search engines as the bound grows; a model or a bound compares
+    precede with TLC and SPIN on that problem; and with none of these, a suite of typical jobs runs. Since the mode
+    depends on which options are given, None stands for most defaults.
+    """
+
+    models: tuple[str, ...] = ()
+    processes: int | None = option(None, f"Number of processes.  [default: {DEFAULT_PROCESSES}]", Integer(), "N")
+    sends: int | range | str | None = option(
+        None,
+        f"The most sends in a run, or a range such as 1..5 to see how the time grows.  [default: {DEFAULT_SENDS}]",
+        metavar="T|FROM..TO",
+    )
+    dests: Dests | None = option_like(
+        ProblemOptions, "dests", help="Whom a message may address.  [default: the widest in common]"
+    )
+    channel: Channel | None = option_like(ProblemOptions, "channel")
+    readings: tuple[str, ...] = option_like(ProblemOptions, "readings")
+    engines: tuple[MeasuredEngine, ...] = option(
+        (), "An engine to be measured; may be repeated.  [default: all but tlc]", keyword="engine"
+    )
+    workers: int | None = option(
+        None,
+        f"The cores for TLC, and for precede where it is compared with TLC or SPIN.  [default: {DEFAULT_WORKERS}]",
+        Integer(1),
+        "N",
+    )
+    against: tuple[OtherTool, ...] = option(
+        (), "Compare only with this tool.  [default: TLC, and SPIN where it is installed]"
+    )
+    cases: tuple[str, ...] = option(
+        (), "Run only this case of the suite; may be repeated.", metavar="NAME", keyword="case"
+    )
+    baseline: str | Path | None = option(
+        None, "Pair the suite's cases with another installation, such as old/.venv/bin/precede.", metavar="COMMAND"
+    )
+    rounds: int | None = option(
+        None, "Measure R times, alternating the tools, and report the median time.  [default: 1]", Integer(1), "R"
+    )
+    time_limit: float | None = option(
+        None, f"The time limit for one run of precede or TLC.  [default: {DEFAULT_SECONDS:g}]", Duration(), "SECONDS"
+    )
+    runtime: bool = option(False, "Measure precede.runtime instead: deliveries per CPU second, and bytes.")
+    audit_case: AuditCase | None = option(
+        None,
+        "Measure an audit on Spark: of spans, or with --sequence against a window query.",
+        get_args(AuditCase),
+        keyword="audit",
+    )
+    sizes: tuple[int | str, ...] = option(
+        (),
+        "With --audit: the bytes of spans or the number of rows, such as 500M or 5G; may be repeated.  "
+        "[default: 50M and 500M of spans, or 5M rows]",
+        metavar="N",
+        keyword="size",
+    )
+    master: str | None = option(
+        None, "With --audit: where Spark runs.  [default: a standalone master with two workers]", metavar="URL"
+    )
+
+    def __post_init__(self) -> None:
+        validate(self)
+        for engine in self.engines:
+            require_allowed("engine", engine, get_args(MeasuredEngine))
+        for tool in self.against:
+            require_allowed("against", tool, get_args(OtherTool))
+        if self.audit_case:
+            if self.models:
+                raise UsageError("a MODEL cannot be used with --audit")
+            refuse_other_options(self, ("audit_case", "sizes", "master"), "cannot be used with --audit")
+            return
+        refuse_options(self, ("sizes", "master"), "needs --audit")
+        if self.runtime:
+            reason = "needs the checker's benchmarks, without --runtime"
+            refuse_other_options(self, ("runtime", "models", "rounds"), reason)
+        elif isinstance(sends := self.parse_sends(), range):
+            if len(self.models) > 1 or not sends or sends.start < 1 or sends.step != 1:
+                raise UsageError(f"--sends {self.sends}: a range goes from fewer sends to more, and takes one model")
+            refuse_options(self, ("workers", "against", "cases", "baseline"), "cannot be used with a range of sends")
+        else:
+            refuse_options(self, RANGE_OPTIONS, "needs a range of sends, such as --sends 1..5")
+            if not self.is_suite:
+                refuse_options(self, ("cases", "baseline"), "needs the suite, which takes no model or bound")
+                reason = "needs a range of sends, such as --sends 1..5, or the suite"
+                refuse_options(self, ("rounds", "time_limit"), reason)
+
+    @property
+    def is_suite(self) -> bool:
+        """Whether no option names a problem to compare the tools on, or a tool to compare with."""
+        return not (self.models or self.against) and (self.processes, self.sends, self.dests) == (None, None, None)
+
+    def parse_sends(self) -> int | range:
+        """Return the bound on sends, or the range of bounds: "1..5" is range(1, 6). Raises UsageError."""
+        if isinstance(self.sends, range):
+            return self.sends
+        text = str(DEFAULT_SENDS if self.sends is None else self.sends)
+        if ends := re.fullmatch(r"([1-9][0-9]{0,8})(?:\.\.|-|:)([0-9]{1,9})", text):
+            return range(int(ends[1]), int(ends[2]) + 1)
+        try:
+            return int(text)
+        except ValueError:
+            raise UsageError(f"--sends {text}: write a number such as 5, or a range such as 1..5") from None
+
+
+def plan_benchmark(options: BenchOptions) -> BenchReport:
+    """Return the benchmark that the options select, with nothing measured yet. Raises a PrecedeError for a mistake."""
+    from precede.checker.analyses.benchmark_reports import AuditBenchmark
+
+    if options.audit_case:
+        sizes = [_parse_size(str(size)) for size in options.sizes or DEFAULT_SIZES[options.audit_case]]
+        return AuditBenchmark(options.audit_case, sizes, options.master)
+    if options.runtime:
+        return _plan_runtime(options)
+    sends, processes = options.parse_sends(), DEFAULT_PROCESSES if options.processes is None else options.processes
+    if isinstance(sends, range):
+        return _plan_growth(options, processes, sends)
+    return _plan_tools(options, processes, sends)
+
+
+def _parse_size(text: str) -> int:
+    if found := re.fullmatch(r"([1-9][0-9]{0,11})([KMG]?)B?", text.upper()):
+        return int(found[1]) * FACTORS[found[2]]
+    raise UsageError(f"--size {text}: write a number such as 500K, 50M or 5G")
+
+
+def _plan_runtime(options: BenchOptions) -> BenchReport:
+    from precede.checker.analyses.benchmark_reports import RuntimeBenchmark
+    from precede.checker.analyses.live.benchmark import MODELS
+    from precede.checker.runtime.algorithms import load_model
+    from precede.checker.runtime.errors import SetupError
+    from precede.models.catalog import CATALOG
+
+    for name in options.models:
+        if name not in CATALOG:
+            raise UsageError(f"--runtime measures built-in models, and {name} is none; `precede run` takes any")
+        try:
+            load_model(name)
+        except SetupError as error:
+            raise UsageError(str(error)) from None
+    return RuntimeBenchmark(options.models or MODELS, options.rounds or 1)
+
+
+def _plan_growth(options: BenchOptions, processes: int, sends: range) -> BenchReport:
+    from precede.checker.analyses.benchmark_reports import GrowthBenchmark
+    from precede.checker.core.loading import load_model
+
+    name = options.models[0] if options.models else "ks"
+    model = load_model(name, options.readings).model
+    bounds = Bounds(processes, sends[-1], dests=options.dests or model.load, channel=options.channel or model.channel)
+    engines = options.engines or [engine for engine in get_args(MeasuredEngine) if engine != "tlc"]
+    seconds = options.time_limit or DEFAULT_SECONDS
+    return GrowthBenchmark(name, options.readings, bounds, engines, seconds, sends.start, options.rounds or 1)
+
+
+def _plan_tools(options: BenchOptions, processes: int, sends: int) -> BenchReport:
+    """Plan the suite, the comparison with TLC and SPIN, or both: the whole suite ends with a comparison on ks."""
+    from precede.checker.analyses.benchmark_reports import ToolBenchmark
+    from precede.checker.analyses.benchmark_suite import CASES, Suite
+    from precede.checker.analyses.comparison import common_channel, common_load
+    from precede.checker.core.loading import load_model
+    from precede.checker.tlc import require_expressible, require_specification
+
+    for name in set(options.cases) - CASES.keys():
+        raise UsageError(f"--case {name}: the cases are {', '.join(CASES)}")
+    seconds, workers = options.time_limit or DEFAULT_SECONDS, options.workers or DEFAULT_WORKERS
+    suite = Suite(options.rounds or 1, seconds, workers, _parse_baseline(options.baseline))
+    cases = list(dict.fromkeys(options.cases or CASES)) if options.is_suite else []
+
+    models = options.models or ("ks",)
+    loaded_models = [load_model(model) for model in models]
+    channel = common_channel(*loaded_models)
+    bounds = Bounds(processes, sends, dests=options.dests or common_load(*loaded_models), channel=channel)
+    with_tlc = not options.against or "tlc" in options.against
+    for loaded in loaded_models if with_tlc else ():
+        require_specification(loaded.name, ())
+        require_expressible(loaded.name, loaded.readings, bounds)
+    spin_models, notes = _select_spin_models(models, bounds, options.against)
+    return ToolBenchmark(suite, cases, () if options.cases else models, bounds, with_tlc, spin_models, notes)
+
+
+def _parse_baseline(given: str | Path | None) -> list[str]:
+    """Return the command with an absolute path, as cases run in other folders. Raises UsageError if it is not found."""
+    if given is None:
+        return []
+    text = str(given)
+    with suppress(ValueError):  # unbalanced quotes, or no word at all
+        program, *arguments = [text] if shutil.which(text) else shlex.split(text)
+        if path := shutil.which(program):
+            return [str(Path(path).absolute()), *arguments]
+    raise UsageError(f"--baseline {text}: there is no such command")
+
+
+def _select_spin_models(
+    models: tuple[str, ...], bounds: Bounds, against: tuple[str, ...]
+) -> tuple[list[str], list[str]]:
+    """Return the models that SPIN can be measured on, and a note on each other model.
+
+    With `--against spin`, such another model raises UsageError or EnvironmentProblem.
+    """
+    from precede.checker.analyses import spin
+
+    measured, notes = [], []
+    for model in models if not against or "spin" in against else ():
+        unsupported = spin.explain_unsupported(model, bounds)
+        reason = unsupported or spin.find_missing_program()
+        if reason is None:
+            measured.append(model)
+        elif against:
+            raise (UsageError if unsupported else EnvironmentProblem)(f"--against spin: {reason}")
+        else:
+            notes.append(f"SPIN was not measured for {model}: {reason}")
+    return measured, notes
+
+
+def bench(
+    models: str | Path | Iterable[str | Path] = (),
+    *,
+    processes: int | None = None,
+    sends: int | range | str | None = None,
+    dests: Dests | None = None,
+    channel: Channel | None = None,
+    reading: Iterable[str] | str = (),
+    engine: Iterable[MeasuredEngine] | MeasuredEngine = (),
+    workers: int | None = None,
+    against: Iterable[OtherTool] | OtherTool = (),
+    case: Iterable[str] | str = (),
+    baseline: str | Path | None = None,
+    rounds: int | None = None,
+    time_limit: float | None = None,
+    runtime: bool = False,
+    audit: AuditCase | None = None,
+    size: Iterable[int | str] | int | str = (),
+    master: str | None = None,
+) -> BenchReport:
+    """Time precede: on the benchmark suite, against TLC and SPIN, on growing bounds, as a runtime, or on audits.
+
+    The options are those of `precede bench`, with `time_limit` in seconds; `sends` may be a range, as in `range(1, 6)`
+    or "1..5". `models` are names, because whole commands are timed. A mistake raises a `PrecedeError`.
+    """
+    options = build_options(BenchOptions, locals() | {"models": name_models(several(models))})
+    with library_call():
+        report = plan_benchmark(options)
+        report.measure()
+    return report
