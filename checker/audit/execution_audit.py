@@ -23,6 +23,8 @@ from .output.shiviz_export import format_shiviz_log
 from .readers.vocabulary import Vocabulary
 from .replay.conformance import ModelChoice, check_conformance
 
+LOCAL_ENGINE = "one process"
+"""The JSON field `engine` of an audit without Spark."""
 LONG_LOG_EVENTS = 100_000
 """Above this number of events, the compiled algorithms compute the costs instead of the Python models."""
 
@@ -59,6 +61,7 @@ class AuditOutcome:
     command: str = "precede audit LOG"
     unread: Sequence[str] = ()
     """Why each file that seems to be no log was not read."""
+    uses_spark: bool = False
 
     @property
     def verdict(self) -> Verdict:

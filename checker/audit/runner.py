@@ -19,7 +19,7 @@ from precede.checker.core.loading.digest import model_digest
 from precede.checker.spark.remote_files import LogPath, RemoteFolder
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.verdicts import Verdict
-from .execution_audit import LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
+from .execution_audit import LOCAL_ENGINE, LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
 from .handlers.handler_order import OrderRules
 from .matching.message_ids import replace_column
 from .on_spark.cluster import Cluster
@@ -104,11 +104,11 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
 
         engine, batches = f"Spark on {cluster.address}", audit_on_spark(survey, options, done, cluster, progress)
     else:
-        engine, batches = "one process", _audit_locally(survey, options, done, progress)
+        engine, batches = LOCAL_ENGINE, _audit_locally(survey, options, done, progress)
     result = AuditOutcome(
         documents=[], verdicts=dict.fromkeys(VERDICTS, 0), executions=0, events=0, problems=0, resumed=len(done),
         engine=engine, notes=request.read_options.notes, rules=request.rules, command=request.command,
-        evidence=Evidence(request.rules.key, len(logs)), unread=request.read_options.unread,
+        evidence=Evidence(request.rules.key, len(logs)), unread=request.read_options.unread, uses_spark=uses_spark,
     )  # fmt: skip
     reasons = _collect_executions(result, _finish_rows(batches, store), request.traces)
     result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]

@@ -138,11 +138,17 @@ def test_a_partition_is_one_key_under_both_names_of_its_topic(tmp_path):
 @pytest.mark.parametrize("options", [{}, KEY])
 def test_a_small_complete_log_of_unrelated_messages_holds_and_says_why(tmp_path, options):
     log = write_log(tmp_path, events("s send a k=1; t send b k=1; c consume b; c consume a"))
-    why = "0 ordered pairs compared, because the log is complete and no two of its messages are causally related"
+    why = "holds: nothing to compare (0 ordered pairs), because the log is complete and no two of its messages are"
+    why += " causally related"
     why += "; not compared: 1 pair of one key whose sends have no causal order" if options else ""
     result = precede.audit(log, **options)
-    assert result.holds and result.as_json()["answer"].endswith(why)
-    assert follow(log, **options) == (0, f"holds: no violation in 2 deliveries; {why}")
+    assert result.holds and result.as_json()["answer"] == why
+    assert follow(log, **options) == (0, why)
+
+
+def test_a_log_with_one_message_says_that_there_was_nothing_to_compare(tmp_path):
+    result = precede.audit(write_log(tmp_path, events("s send a; c consume a")))
+    assert result.holds and result.as_json()["answer"].startswith("holds: nothing to compare")
 
 
 def test_a_short_exchange_with_clocks_says_that_it_has_no_pair():

@@ -15,7 +15,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+import precede
 from precede.checker.audit import runner
+from precede.checker.audit.readers import detection
 from precede.checker.audit.readers.sources import ReadOptions
 from precede.checker.audit.readers.times import parse_times
 from precede.checker.audit.readers.vocabulary import Vocabulary
@@ -314,3 +316,13 @@ def test_damaged_logs_never_crash_the_audit(capsys, tmp_path, rounds):
             data[place : place + choose.choice([0, 0, 1, 4, 30])] = choose.choice(junk)
         code = run(["audit", str(write_log(tmp_path, bytes(data)))])
         assert code in (0, 3, 12, 153), (capsys.readouterr().err.splitlines()[-1], data)
+
+
+def test_a_row_in_line_readers_is_enough_for_a_new_format(tmp_path, monkeypatch):
+    def parse_tildes(line, words):
+        return dict(zip(("process", "kind", "message"), line.split("~"), strict=False)) if "~" in line else None
+
+    monkeypatch.setitem(detection.LINE_READERS, "tildes", parse_tildes)
+    log = write_log(tmp_path, "s~send~a\ns~send~b\nc~deliver~b\nc~deliver~a\n", "tildes.log")
+    report = precede.audit(log).as_json()
+    assert (report["exit_code"], report["logs"][0]["format"]) == (12, "tildes")

@@ -126,6 +126,34 @@ def test_a_late_retry_is_found_by_the_usual_fields(tmp_path, audit_both_ways, su
     assert audit_both_ways(log, sequence="offset", **ALLOW)["exit_code"] == code
 
 
+def write_with_unrelated_error(folder, taken):
+    """Write the records "b2", version 2 at the pod b, and so on, and then an error without a key or a position."""
+    usual = {"order_id": "o1", "service": "mail", "level": "info"}
+    records = [usual | {"pod": pod, "version": int(version)} for pod, version in taken.split()]
+    return write_records(folder, [*records, {"level": "error", "msg": "metrics push failed"}])
+
+
+REPEATS_BESIDE_AN_ERROR = {"a1 a2 a2 a3": 0, "a1 a2 a3 a2": 3, "a1 a2 b3 a2": 3, "a1 a2 a2 b3 b3": 0}
+VERSIONS = {"sequence": "version", "key": "order_id"}
+
+
+@pytest.mark.parametrize(("taken", "code"), REPEATS_BESIDE_AN_ERROR.items())
+def test_a_possible_failure_matters_only_for_a_repeat_after_a_higher_position(tmp_path, audit_both_ways, taken, code):
+    log = write_with_unrelated_error(tmp_path, taken)
+    assert audit_both_ways(log, **VERSIONS, **ALLOW)["exit_code"] == code
+    assert audit_both_ways(log, **VERSIONS)["exit_code"] != 0
+
+
+@pytest.mark.external
+def test_spark_finds_the_repeats_after_a_higher_position(spark, tmp_path):
+    for taken, code in list(REPEATS_BESIDE_AN_ERROR.items())[::2]:
+        assert assert_same(write_with_unrelated_error(tmp_path, taken), spark, **VERSIONS, **ALLOW)["exit_code"] == code
+    # Here only the comparison across topics sees that the repeat is late.
+    records = [{"order_id": "o1", "topic": topic, "version": int(n)} for topic, n in ("x1", "x2", "y3", "x2")]
+    log = write_records(tmp_path, [*records, {"error": "metrics push failed"}])
+    assert assert_same(log, spark, **VERSIONS, **ALLOW)["exit_code"] == 3
+
+
 def test_the_first_error_may_come_after_the_sample(tmp_path):
     records = [{"offset": n} for n in range(3000)] + [{"offset": 3000, "err": {"code": 7}}]
     records += [{"offset": n} for n in (3001, 3000, *range(3002, 6000))]

@@ -7,6 +7,10 @@ and in the past of b. Otherwise it reports it when q delivers a, which is in the
 This is the check of `precede audit --follow`. Events of different processes may be read in any order, so a delivery
 whose send is still unknown waits, together with the later events of its process. Only the last `window` sends are
 remembered; `EVENTS` is the table of parsed log lines (see `tables`).
+
+`window` could give the same verdicts, but it repeats a whole audit of the latest lines. With a full window of the
+default size that takes about a second, followed by a pause of four times that, and it cannot count the ordered pairs.
+This monitor reports a violation with the line that shows it.
 """
 
 from __future__ import annotations

@@ -467,7 +467,9 @@ class _Follower:
             checked = evidence.check()
             if checked.verdict == Verdict.HOLDS:
                 clauses = self._describe_coverage(evidence) + ([SPANS_CAVEAT] if self.form.format == SPANS else [])
-                self.emit("; ".join([f"holds: no violation in {deliveries}", *clauses]))
+                if not evidence.excuse:  # else the first clause says that there was nothing to compare
+                    clauses.insert(0, f"no violation in {deliveries}")
+                self.emit(f"holds: {'; '.join(clauses)}")
                 return HOLDS
             reasons = [checked.note]
         self.emit("; ".join([f"incomplete: no violation in {deliveries}", *reasons]))

@@ -1,13 +1,18 @@
-"""Decide which keys need no comparison, because Spark has found their deliveries in order (`on_spark.key_windows`).
+"""Skip the keys whose deliveries Spark has already found in order (`on_spark.key_windows`).
 
-Spark compares times, and not causality. It marks *ordered runs* of deliveries, in which each handler starts after the
-one before has ended, and its message was sent later. That implies causal order wherever the times agree with causality.
-An event's timestamp is *consistent* if no event in its causal past has a later one. Suppose that a comes before b in a
+With --key, the messages that share a key, such as an order id, must be handled in causal order. On Spark, one task must
+see all events of a run to follow causality, so it is the bottleneck. All executors therefore check the keys first, by
+timestamps alone. That saves the single task about a third of its time.
+
+Spark marks *ordered runs*: sequences of deliveries in which each handler starts after the one before has ended, and its
+message was sent later. That implies causal order wherever the times agree with causality, which this module checks. An
+event's timestamp is *consistent* if no event in its causal past has a later one. Suppose that a comes before b in a
 run, and yet the send of b causally precedes that of a. Then the timestamp of a's send is not consistent. So in a run
-whose sends and deliveries all have consistent timestamps, no delivery overtakes a causal predecessor.
+whose sends and deliveries all have consistent timestamps, no delivery overtakes a causal predecessor. Any part of an
+ordered run is one too, so this holds whichever of its deliveries the audit compares.
 
-Any part of an ordered run is one too. So this holds however the audit groups the deliveries that must be in order, and
-whichever attempts it counts.
+`flow` lists the sends and deliveries in an order that respects causality, and `paired.send[m]` is the send event of
+message m.
 """
 
 from __future__ import annotations

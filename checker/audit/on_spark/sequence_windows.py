@@ -26,7 +26,7 @@ from ..sequences.rules import (
     SequenceFinding,
     SequenceRules,
 )
-from .frames import Caches, collect_rows, join_on
+from .frames import Caches, collect_rows, is_empty, join_on
 
 if TYPE_CHECKING:
     from pyspark.sql import Column, DataFrame
@@ -37,6 +37,8 @@ partitions, beyond 200 of which Spark takes a slower way to write a shuffle."""
 MAX_PARTITIONS = 10_000
 SMALL_SHARE = 0.25
 """Up to this share of all groups, it pays to keep the groups with suspects apart instead of reading the logs again."""
+_IS_LATE_REPEAT = "is_repeat AND is_lower"
+"""The condition for `SequenceCounts.has_late_repeats`, on the columns of `_Checker.explain`."""
 
 
 class Records(NamedTuple):
@@ -138,9 +140,9 @@ class _Checker(NamedTuple):
                 groups = main.frame.select(*rules.group_columns)
                 affected = self.caches.keep(join_on(records, groups, rules.group_columns, "left_semi"))
             explained = self.caches.keep(self.explain(affected, main.frame, rules.group_columns))
-            [totals] = collect_rows(
-                explained.agg(F.count_if("is_known"), F.count_if("is_repeat")).toDF("known", "same")
-            )
+            sums = explained.agg(F.count_if("is_known"), F.count_if("is_repeat"), F.count_if(F.expr(_IS_LATE_REPEAT)))
+            [totals] = collect_rows(sums.toDF("known", "same", "late"))
+            counts.has_late_repeats = totals["late"] > 0
             counts.pairs, counts.ties = counts.pairs - totals["known"], totals["known"] - totals["same"]
         for priority, comparison in enumerate(comparisons):
             columns = comparison.columns
@@ -150,7 +152,8 @@ class _Checker(NamedTuple):
                 counts.has_contrary_times |= wider.has_falling_times
                 if not wider.suspects:
                     continue
-                own = self.explain(records, wider.frame, columns)
+                own = self.caches.keep(self.explain(records, wider.frame, columns))
+                counts.has_late_repeats = counts.has_late_repeats or not is_empty(own.where(_IS_LATE_REPEAT))
             elif not main.suspects:
                 continue
             elif columns == rules.group_columns:

@@ -20,7 +20,7 @@ from precede.checker.support.errors import EnvironmentProblem
 from ..readers.detection import SPANS, LogFormat
 from ..readers.sources import Log, name_span_execution, skip_if_unreadable
 from ..readers.span_assembly import DRAFTS, assemble_events
-from ..readers.span_files import NO_SPANS
+from ..readers.span_files import NoSpansError
 from ..readers.span_graph import SpanGraph
 from ..readers.span_positions import build_position_events
 from ..readers.span_survey import SpanFacts, SpanSurvey
@@ -108,8 +108,9 @@ def _count_spans(context: Context, logs: Sequence[Log], rows: DataFrame) -> dict
         if log.format == SPANS and log.number not in counts and log.path not in context.options.left_out:
             first = found.get(log.number, {}).get("first")
             with skip_if_unreadable(log.path, log.inside, context.options):
-                where = f":{first['line']}: {first['broken']}" if first else f": {NO_SPANS}"
-                raise EnvironmentProblem(f"{log.path}{where}")
+                if first:
+                    raise EnvironmentProblem(f"{log.path}:{first['line']}: {first['broken']}")
+                raise NoSpansError.for_file(log.path)
     return counts
 
 

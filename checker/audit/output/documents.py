@@ -61,6 +61,8 @@ def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
     }
 
 
+FROM_IDS, FROM_CLOCKS = "ids", "vector clocks"
+"""The values of the JSON field `messages_from`, which says how deliveries were matched with their sends."""
 MAX_VIOLATIONS = 100_000
 SHOWN_VIOLATIONS = 100
 NOTHING_COMPARED: dict[str, Any] = {
@@ -93,7 +95,7 @@ class DocumentBuilder:
             "execution": analysis.name,
             "verdict": analysis.verdict,
             "well_formed": not analysis.problem_counts,
-            "messages_from": "vector clocks" if analysis.by_clocks else "ids",
+            "messages_from": FROM_CLOCKS if analysis.by_clocks else FROM_IDS,
             **self._sizes(),
             "problem_counts": dict(sorted(analysis.problem_counts.items())),
             "problems": self.problem_rows(),

@@ -31,10 +31,11 @@ from ..execution_audit import AuditOutcome
 from ..handlers.findings import format_finding
 from ..handlers.handler_order import OrderRules
 from ..order.evidence import Evidence
+from ..readers.detection import CLOCKS, SHIVIZ, SPANS
 from ..readers.read_stats import LineTally, format_word_lines
 from ..replay.conformance import FOLLOWS, UNDECIDED
 from ..tables import list_some, shorten
-from .documents import format_violation
+from .documents import FROM_CLOCKS, format_violation
 
 WORST_FIRST = ("none", "fifo", "race", "incomplete", "causal", "synchronous")
 VERDICT_LABELS = {
@@ -71,9 +72,9 @@ GROUP_NOUNS = {
 }
 COLUMNS = ("execution", "processes", "events", "messages", "early", "problems", "verdict")
 FORMAT_LABELS = {
-    "ShiViz": "matches of an expression",
-    "clocks": "lines with vector clocks",
-    "OpenTelemetry": "spans, numbered by start time",
+    SHIVIZ: "matches of an expression",
+    CLOCKS: "lines with vector clocks",
+    SPANS: "spans, numbered by start time",
 }
 AMBIGUITY_LABELS = {
     "events that took nothing over": "events whose clock learns nothing from others",
@@ -125,10 +126,10 @@ def build_json_report(result: AuditOutcome) -> Document:
 
 def _find_execution_outcome(document: Document, result: AuditOutcome) -> Verdict:
     """Return the verdict on one execution. A doubt about the logs may concern any of them, so then none holds."""
-    replay = document.get("model") or {"verdict": "follows"}
-    if document["verdict"] in ("none", "fifo", "race") or replay["verdict"] not in ("follows", "not judged"):
+    replay = document.get("model") or {"verdict": FOLLOWS}
+    if document["verdict"] in ("none", "fifo", "race") or replay["verdict"] not in (FOLLOWS, UNDECIDED):
         return Verdict.VIOLATED
-    is_decided = document["verdict"] != "incomplete" and replay["verdict"] == "follows"
+    is_decided = document["verdict"] != "incomplete" and replay["verdict"] == FOLLOWS
     return Verdict.HOLDS if is_decided and not result.doubts else Verdict.INCOMPLETE
 
 
@@ -160,7 +161,7 @@ def format_headline(result: AuditOutcome) -> str:
     if result.exit_code == INCOMPLETE:
         return printable(f"incomplete: {result.doubts[0]}")
     deliveries = counted(result.deliveries, "delivery", "deliveries")
-    if any(document["messages_from"] != "ids" for document in result.documents):
+    if any(document["messages_from"] == FROM_CLOCKS for document in result.documents):
         caveat = "an overtaken message shows only with message ids"
         if result.evidence.excuse:
             caveat += f"; {format_pair_count(result.evidence)}"
@@ -168,13 +169,15 @@ def format_headline(result: AuditOutcome) -> str:
     scope = f" within each `{shorten(result.rules.key)}`" if result.rules.key else ""
     coverage = format_coverage(result.evidence, result.totals, result.rules)
     caveat = f"; {SPANS_CAVEAT}" if has_spans(result) else ""
+    if result.evidence.excuse:  # to name the property and the deliveries would suggest that they were tested
+        return f"holds: {coverage}{caveat}"
     return f"holds: causal order{scope}, for the {deliveries} of the log; {coverage}{caveat}"
 
 
 def format_pair_count(evidence: Evidence) -> str:
     """Return how many ordered pairs a "holds" rests on, and why it needs none if there are none."""
-    text = f"{counted(evidence.pairs, 'ordered pair')} compared"
-    return f"{text}, because {evidence.excuse}" if evidence.excuse else text
+    pairs = counted(evidence.pairs, "ordered pair")
+    return f"nothing to compare ({pairs}), because {evidence.excuse}" if evidence.excuse else f"{pairs} compared"
 
 
 def format_coverage(evidence: Evidence, totals: Mapping[str, int], rules: OrderRules) -> str:
@@ -194,10 +197,14 @@ def format_key_command(result: AuditOutcome) -> str:
     return printable(f"{result.command} --key {shlex.quote(result.key_field or '')}")
 
 
+def _find_key_finding(result: AuditOutcome) -> str | None:
+    """Return the worst of the `KEY_FINDING_LABELS` that an audit with the likeliest --key would have; None if none."""
+    return next((kind for kind in KEY_FINDING_LABELS if result.totals[kind]), None)
+
+
 def format_key_reason(result: AuditOutcome) -> str | None:
     """Return why an audit without --key does not hold although each process is in order; None if there is no reason."""
-    kind = next((kind for kind in KEY_FINDING_LABELS if result.totals[kind]), None)
-    if kind is None:
+    if (kind := _find_key_finding(result)) is None:
         return None
     what = f"{counted(result.totals[kind], 'delivery', 'deliveries')} of one `{shorten(result.key_field or '')}`"
     how = KEY_FINDING_LABELS[kind]
@@ -220,7 +227,7 @@ def format_summary_row(document: Document) -> list[str]:
     """Return an execution's cells for the `COLUMNS` of the summary table."""
     counts = [f"{document[name]:,}" for name in ("processes", "events", "messages", "early_deliveries")]
     verdict = VERDICT_LABELS[document["verdict"]]
-    if document["messages_from"] != "ids" and document["verdict"] != "incomplete":
+    if document["messages_from"] == FROM_CLOCKS and document["verdict"] != "incomplete":
         verdict += " (as far as clocks show)"
     return [_shorten_path(document["execution"]), *counts, f"{sum(document['problem_counts'].values()):,}", verdict]
 
@@ -242,7 +249,8 @@ def _report_lines(result: AuditOutcome, verbose: bool) -> Iterator[Text]:
     yield from (
         Text(printable(f"incomplete: {reason}"), style="yellow") for reason in list_further_reasons(result)[:MAX_SHOWN]
     )
-    if result.key_field and (result.exit_code == VIOLATED or not format_key_reason(result)):  # that has the command
+    headline_has_command = result.exit_code != VIOLATED and _find_key_finding(result) is not None
+    if result.key_field and not headline_has_command:
         yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
     if unread := result.unread:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
@@ -291,7 +299,7 @@ def format_read_stats(result: AuditOutcome, limit: int) -> Iterator[str]:
     yield from format_logs_read(result.logs, limit)
     if has_spans(result) and result.exit_code != HOLDS:  # else the headline says it
         yield SPANS_CAVEAT
-    if result.engine != "one process":
+    if result.uses_spark:
         yield f"audited by {result.engine}"
     if result.resumed:
         yield f"{counted(result.resumed, 'execution')} taken from --out"
@@ -329,12 +337,12 @@ def format_logs_read(logs: list[Document], limit: int) -> Iterator[str]:
 
 def has_spans(result: AuditOutcome) -> bool:
     """Return whether some log consists of spans."""
-    return any(log["format"] == "OpenTelemetry" for log in result.logs)
+    return any(log["format"] == SPANS for log in result.logs)
 
 
 def has_only_spans(result: AuditOutcome) -> bool:
     """Return whether every log consists of spans, whose times are in seconds and whose locations are not lines."""
-    return {log["format"] for log in result.logs} == {"OpenTelemetry"}
+    return {log["format"] for log in result.logs} == {SPANS}
 
 
 def format_log_duration(duration: float, is_spans: bool) -> str:

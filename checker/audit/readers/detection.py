@@ -43,6 +43,8 @@ LINE_READERS: dict[str, line_formats.LineReader] = {
     PAIRS: line_formats.parse_key_values,
     SENTENCES: parse_sentence_line,
 }
+"""The parser of each format with one event on a line. A new row here is detected and read everywhere: in one process,
+on Spark and with --follow. Of two that explain the same lines, the earlier one wins."""
 SAMPLE_LINES = 2000
 MAX_SAMPLE_LINE_LENGTH = 100_000
 TAIL_BYTES = 2**16
@@ -339,8 +341,8 @@ def _candidate_formats(lines: Sequence[Line], options: ReadOptions) -> Iterator[
     yield LogFormat(NDJSON, standard)
     if header := csv_tables.find_header(lines, options.fields.values(), options.words):
         yield LogFormat(CSV, standard, header=header)
-    yield LogFormat(CONSOLE, standard)
-    yield LogFormat(PAIRS, standard)
+    # Sentences come last, since their reader accepts almost any line with a verb.
+    yield from (LogFormat(name, standard) for name in LINE_READERS if name not in (NDJSON, SENTENCES))
     if "sequence" not in options.fields and (shape := clock_lines.infer_clock_layout(lines)):
         yield LogFormat(CLOCKS, standard, clock_layout=shape)
     yield LogFormat(SENTENCES, standard)

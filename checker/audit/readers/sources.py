@@ -33,7 +33,7 @@ from . import encodings, json_documents, ndjson, parquet_logs, precede_traces, s
 from .detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
 from .fields import unknown_field_error
 from .records import Entry, build_events_table
-from .span_files import NO_SPANS, SpanFile, read_span_file
+from .span_files import NoSpansError, SpanFile, read_span_file
 from .span_graph import SpanGraph
 from .span_positions import build_position_events
 from .span_survey import SpanFacts, SpanSurvey
@@ -296,7 +296,7 @@ def skip_if_unreadable(path: LogPath, is_inside: bool, options: ReadOptions) -> 
         message = str(problem).replace(str(path), options.name(path))
         name = to_pure_path(path)
         is_log = LOG_SUFFIXES.intersection(name.suffixes) and name.stem.lower() not in ("readme", "license", "notes")
-        is_lost = is_log and not message.endswith(NO_SPANS)
+        is_lost = is_log and not isinstance(problem, NoSpansError)
         (options.doubts if is_lost else options.notes).append(f"left out: {message}")
         if not is_lost:
             options.unread.append(message)

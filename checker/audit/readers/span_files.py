@@ -24,10 +24,18 @@ from .span_formats import PARSE_ERRORS, Span, parse_spans
 from .span_rows import UnusableTime, find_span_columns, parse_span_row
 from .span_survey import SpanSurvey
 
-NO_SPANS = "no spans, only metrics or logs"
 _USUAL_ATTRIBUTES = {"error.type", *(name for names in ATTRIBUTES.values() for name in names)}
 _JSON_NAME = re.compile(r'"name": ?"([\w.]{1,40}+)",\s*+"type"|"([\w.]{1,40}+)"\s*+:')
 """Matches the name of a field, or of a column in the header of ClickHouse's JSON."""
+
+
+class NoSpansError(EnvironmentProblem):
+    """A well-formed file of OpenTelemetry has no spans. An audit loses nothing by leaving it out."""
+
+    @classmethod
+    def for_file(cls, path: LogPath) -> NoSpansError:
+        """Return the error for a file."""
+        return cls(f"{path}: no spans, only metrics or logs")
 
 
 class BrokenLine(NamedTuple):
@@ -139,9 +147,10 @@ def read_span_file(path: LogPath, file: int, overrides: Mapping[str, str] | None
         else:
             found.survey.add(parsed)
             found.spans.extend(drop_unused_attributes(span, found.survey.overrides) for span in parsed)
+    if found.broken and not found.spans:
+        raise EnvironmentProblem(f"{path}:{found.broken[0].line}: {found.broken[0].cause}")
     if not found.spans:
-        where = f":{found.broken[0].line}: {found.broken[0].cause}" if found.broken else f": {NO_SPANS}"
-        raise EnvironmentProblem(f"{path}{where}")
+        raise NoSpansError.for_file(path)
     found.spans.sort(key=lambda span: span.start)
     for number, span in enumerate(found.spans, 1):
         span.file, span.line = file, number

@@ -101,7 +101,9 @@ def _compare(counts: SequenceCounts, records: _Records, rules: SequenceRules) ->
         if message is not records.rank:
             same, _ = _find_predecessors(group, message)
         is_repeat = same < np.arange(counts.records)
-        found = [(REGRESSION, ~is_repeat & (records.rank[highest] > records.rank), highest)]
+        is_lower = records.rank[highest] > records.rank
+        counts.has_late_repeats |= bool((is_repeat & is_lower).any())
+        found = [(REGRESSION, ~is_repeat & is_lower, highest)]
         if comparison.finds_repeats and not (comparison.guess and rules.allow_repeats):
             found.append((REPEAT, is_repeat, same))
         for name, applies, witness in found:

@@ -192,6 +192,7 @@ class SequenceMonitor:
         for comparison, groups in self.groups.items():
             same, highest, is_known = groups.add(seen)
             self.counts.has_contrary_times |= self.rules.watches_times and groups.has_falling_times
+            self.counts.has_late_repeats |= bool(same and highest and highest.position > seen.position)
             if comparison.columns == self.rules.group_columns:
                 if highest is None:
                     self.counts.lanes += 1

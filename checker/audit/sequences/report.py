@@ -14,6 +14,7 @@ from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.formats.audit import SEQUENCE_AUDIT
 from precede.checker.support.progress import counted
 from precede.checker.support.verdicts import Verdict, require_evidence, verdict_exit_code
+from ..execution_audit import LOCAL_ENGINE
 from ..output.report import MAX_SHOWN, AuditResult, format_location, format_logs_read
 from ..readers.sequence_fields import is_counter, is_log_position
 from ..tables import list_some, shorten
@@ -74,7 +75,7 @@ class SequenceOutcome:
     logs: list[dict[str, Any]] = field(default_factory=list)
     """The entries of the JSON field `logs`."""
     notes: Sequence[str] = ()
-    engine: str = "one process"
+    engine: str = LOCAL_ENGINE
     key_field: str | None = None
     """Without --key: the field that seems to hold keys."""
     time_field: str | None = None
@@ -88,6 +89,7 @@ class SequenceOutcome:
     fields: FieldSummary = field(default_factory=FieldSummary)
     may_miss_fields: bool = False
     """Whether a field that first appears after the sampled lines may have gone unnoticed."""
+    uses_spark: bool = False
 
     @property
     def _gaps_rest_on_guess(self) -> bool:
@@ -154,6 +156,9 @@ class SequenceOutcome:
         """Yield a reason for incomplete if a repeat may be the retry of an attempt that is not known to have failed."""
         counts, fields = self.counts, self.fields
         if not counts.findings[REPEAT] or REPEAT in self.violating_kinds:
+            return
+        is_late = counts.has_late_repeats or (self.by_time is not None and self.by_time.has_late_repeats)
+        if self.rules.allow_repeats and not is_late:  # in order as duplicates, and as retries too
             return
         remedy = "log the outcome in the record of each attempt, and give --field status=NAME"
         if fields.unclear_attempts:
@@ -342,7 +347,7 @@ class SequenceResult(AuditResult):
         lines = [*self._format_advice(), *(line for kind in KINDS for line in self._format_kind(kind)), ""]
         lines += format_logs_read(outcome.logs, MAX_SHOWN)
         lines += self._format_interpretation()
-        if outcome.engine != "one process":
+        if outcome.uses_spark:
             lines.append(f"audited by {outcome.engine}")
         lines += (f"note: {note[:300]}" for note in outcome.notes[:MAX_SHOWN])
         yield from (Text(printable(line)) for line in lines)

@@ -172,6 +172,9 @@ class SequenceCounts:
     """The sum over all ordering groups of their number of distinct messages minus that of distinct positions."""
     has_equal_times: bool = False
     """Without `SequenceRules.has_row_order`: whether two positions of an ordering group have the same time."""
+    has_late_repeats: bool = False
+    """Whether a message comes again after a higher position, in a group of some comparison: as in 1, 2, 1, but not in
+    1, 1, 2. Only such a repeat is out of order if its first attempt has failed."""
 
     @property
     def copies(self) -> int:

@@ -81,7 +81,7 @@ def _audit_logs(
 
         engine = f"Spark on {cluster.address}"
         with open_sequence_check(survey, cluster, progress) as check_on_spark:
-            return replace(_check_all_readings(survey, rules, check_on_spark), engine=engine)
+            return replace(_check_all_readings(survey, rules, check_on_spark), engine=engine, uses_spark=True)
     survey.logs = read_spans(list(survey.logs), reading)
     events = read_all(survey.logs, reading, progress)
     survey.count(events.select(STATS_COLUMNS).to_batches())
