@@ -22,9 +22,9 @@ from precede.checker.tlc import (
     compare_results,
     list_temporal_formulas,
     run_tlc,
-    runner,
     trace_to_schedule,
 )
+from precede.checker.tlc.cross_check import runner
 from tests.common.support.tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
