@@ -95,6 +95,13 @@ Negated == h' = h + 1 /\ x' = 1 /\ ~UNCHANGED h
 Halved == x' = 1 /\ h' = 1 /\ UNCHANGED (h % 2)
 Log(e) == h' = h + e
 Branching == \E i \in 1..2 : CASE x = 0 -> x' = i /\ Log(i) [] OTHER -> IF x = 1 THEN Next ELSE UNCHANGED <<x, h>>
+Asserted == x' = 1 /\ h' = IF Assert(h < 4, "overflow") THEN h + 1 ELSE 0
+Overflow == Assert(FALSE, "overflow")
+Capped == x' = 1 /\ h' = IF h < 4 THEN h + 1 ELSE Overflow
+CappedByCase == x' = 1 /\ h' = CASE h < 4 -> h + 1 [] OTHER -> Overflow
+Bump(n) == IF n < 4 THEN n + 1 ELSE Overflow
+Bumped == x' = 1 /\ h' = Bump(h)
+Wrapped == x' = 1 /\ h' = IF h < 4 THEN h + 1 ELSE 0
 """
 
 
@@ -150,7 +157,12 @@ SYMMETRIC = "SPECIFICATION Spec SYMMETRY Perms CONSTANTS a = n1 b = n2 Nodes = {
     "SPECIFICATION Spec VIEW Whole INVARIANT Few": [],
     "SPECIFICATION Spec VIEW Parity": [""],
     "INIT Init NEXT Branching VIEW OnlyX": [],
-    **{f"INIT Init NEXT {action} VIEW OnlyX": [""] for action in ("Tested", "Twice", "Negated", "Halved")},
+    "INIT Init NEXT Wrapped VIEW OnlyX": [],
+    **{f"INIT Init NEXT {action} VIEW OnlyX": [""] for action in ("Tested", "Twice", "Negated", "Halved", "Bumped")},
+    **{
+        f"INIT Init NEXT {action} VIEW OnlyX": [f"omits h, which the next-state action reads at Main:{line}"]
+        for action, line in (("Asserted", 64), ("Capped", 66), ("CappedByCase", 67))
+    },
     "SPECIFICATION Spec VIEW OnlyX INVARIANT Few": ["omits h, which a checked formula reads at Main:31"],
     "SPECIFICATION Spec VIEW OnlyX CONSTRAINT Few": ["omits h, which a constraint reads at Main:31"],
     "INIT Init NEXT Guarded VIEW OnlyX": ["omits h, which the next-state action reads at Main:32"],
@@ -184,6 +196,7 @@ def verdict_line(result) -> str:
         ("Coin.tla", "NeverOnEdge", 3, None, "Coin.tla:10 draws at random"),
         ("NoMaps.tla", "Differ", 12, 1, "violated: invariant Differ"),
         ("Lamp.tla", (), 12, 3, "without VIEW OnlyLight"),
+        ("Overflow.tla", (), 12, 4, "violated: assertion; in a second search without VIEW V"),
         ("Seat.tla", (), 12, 1, "without SYMMETRY Swaps"),
         ("Seat.tla", "seated # Guests", 0, None, "with SYMMETRY Swaps and also without it"),
     ],

@@ -1,6 +1,11 @@
 """Looks for signs that a VIEW or a SYMMETRY merges states which the specification tells apart.
 
-TLC checks neither. It explores one state of each class, and so misses a violation that only another one leads to.
+Both are *reductions* in TLC's configuration. With `VIEW v`, states with the same value of v count as one; with
+`SYMMETRY`, so do states that differ by a permutation of some constants. TLC does not check that such states behave
+alike. It explores one state of each class, and so misses a violation that only another one leads to.
+
+After a search without an error, `spec_runner` calls `find_doubts`, and searches again without each doubted reduction.
+The signs are read from the syntax tree, in which built-in operators have names such as "$IfThenElse".
 """
 
 from __future__ import annotations
@@ -20,10 +25,15 @@ SMALL_SEARCH = 10_000
 ACTION_OPERANDS = {"$SquareAct": 0, "$AngleAct": 0, "$WF": 1, "$SF": 1}
 """The position of the action in `[A]_v`, `<<A>>_v`, `WF_v(A)` and `SF_v(A)`."""
 MAX_NESTING = 20
+ASSERT = ("TLC", "Assert")
+"""The module and the name of the operator with which a specification states an assertion."""
 
 
 class Doubt(NamedTuple):
-    """A reason to search again without the reduction `keyword`. A `flaw` says why it is evidently unsafe."""
+    """A reason to search again without the reduction `keyword`: "VIEW" or "SYMMETRY".
+
+    A `flaw` says why the reduction is evidently unsafe; then the verdict is "incomplete" unless that search finishes.
+    """
 
     keyword: str
     flaw: str = ""
@@ -41,13 +51,15 @@ def _examine_view(formulas: CheckedFormulas) -> Doubt | None:
     tree, view = formulas.tree, formulas.roots("VIEW")
     variables = {tree.symbols[name] for name in tree.variables}
     seen = {formulas.symbol_of(node) for node in formulas.walk(view)}
+    # The view <<x, y % 2>> determines x. It is inexact for y, and for z, which it omits altogether.
     inexact = variables - {formulas.symbol_of(node) for node in _list_components(formulas, view)}
     omitted = variables - seen
 
     def skip_updates(node: Node) -> list[Node]:
         builtin = tree.builtin_of(node)
-        is_update = builtin == "=" and _find_primed_variable(formulas, operands_of(node)[0]) in inexact
-        return [] if is_update or builtin == "UNCHANGED" else formulas.expand(node)
+        if builtin == "=" and _find_primed_variable(formulas, operands_of(node)[0]) in inexact:
+            return _list_assertion_conditions(formulas, operands_of(node)[1])
+        return [] if builtin == "UNCHANGED" else formulas.expand(node)
 
     actions = [
         operands_of(node)[ACTION_OPERANDS[builtin]]
@@ -69,19 +81,38 @@ def _examine_view(formulas: CheckedFormulas) -> Doubt | None:
     return Doubt("VIEW") if inexact - omitted or (omitted and formulas.config.names("PROPERTY")) else None
 
 
+def _has_assertion(formulas: CheckedFormulas, expressions: list[Node]) -> bool:
+    return any(formulas.origin(node) == ASSERT for node in formulas.walk(expressions))
+
+
+def _list_assertion_conditions(formulas: CheckedFormulas, expression: Node) -> list[Node]:
+    """Return the conditions of the assertions in an expression, and those of each IF and CASE around one."""
+    conditions = []
+    for node in formulas.walk([expression]):
+        builtin, operands = formulas.tree.builtin_of(node), operands_of(node)
+        if formulas.origin(node) == ASSERT or (builtin == "$IfThenElse" and _has_assertion(formulas, operands[1:])):
+            conditions += operands[:1]
+        elif builtin == "$Case" and _has_assertion(formulas, operands):
+            conditions += [operands_of(arm)[0] for arm in operands]
+    return conditions
+
+
 class _UpdateAnalysis:
     """Tells the updates of `variables` from tests that look the same.
 
     `h' = e` and `UNCHANGED h` give h its value only as a conjunct of the action, and only the first time. In
-    `IF h' = 4`, or after another update, they read it. Any construct that is not known here counts as reading.
+    `IF h' = 4`, or after another update, they read it. So does an `e` with an Assert, which may fail for some values
+    of h. Any construct that is not known here counts as reading.
     """
 
     def __init__(self, formulas: CheckedFormulas, variables: set[Node]) -> None:
         self.formulas, self.variables = formulas, variables
         self.tests: list[Node] = []
-        """The expressions that decide which steps are possible."""
+        """The expressions that decide which steps are possible, or whether an assertion fails."""
         self.is_repeated = False
+        """Whether a conjunction updates a variable twice."""
         self._updates: dict[Node, set[Node] | None] = {}
+        """For each action seen, the variables that it may update; None while it is being examined."""
 
     def has_only_updates(self, actions: list[Node]) -> bool:
         """Return whether the actions mention the variables only in updates, at most one for each in a step."""
@@ -100,13 +131,18 @@ class _UpdateAnalysis:
         return updates or set()
 
     def _examine(self, action: Node) -> set[Node]:
+        """Return the variables that an action may update, and add its other parts to `tests`."""
         formulas, builtin, operands = self.formulas, self.formulas.tree.builtin_of(action), operands_of(action)
         if builtin == "=" and (variable := _find_primed_variable(formulas, operands[0])) in self.variables:
+            if _has_assertion(formulas, operands[1:]):
+                self.tests.append(operands[1])
             return {variable} if variable is not None else set()
         if builtin == "UNCHANGED":
             parts = _list_components(formulas, operands)
             self.tests += [part for part in parts if operands_of(part) and not _is_container(formulas, part)]
             return self.variables & {formulas.symbol_of(part) for part in parts}
+        # The branches are the parts that are actions themselves. A "$Pair" is the guard and the action of an arm of
+        # CASE.
         if builtin in (*CONJUNCTIONS, *DISJUNCTIONS, "$Case", "$BoundedExists"):
             branches = operands
         elif builtin in ("$IfThenElse", "$Pair"):
@@ -136,6 +172,7 @@ def _list_components(formulas: CheckedFormulas, view: list[Node]) -> list[Node]:
 
 
 def _find_primed_variable(formulas: CheckedFormulas, node: Node) -> Node | None:
+    """Return the declaration of x if the node is `x'`; else None."""
     if formulas.tree.builtin_of(node) != "'":
         return None
     symbol = formulas.symbol_of(formulas.unfold(operands_of(node)[0]))
@@ -151,16 +188,17 @@ def _examine_symmetry(formulas: CheckedFormulas, states: int) -> Doubt | None:
         for operand in operands_of(node)
     ]
     groups = [sorted(group, key=format_value) for group in sets if isinstance(group, frozenset)]
+    # Swapping neighbours generates all permutations of a group, so it is enough to try these.
     swaps = [{first: second, second: first} for group in groups for first, second in pairwise(group)]
     is_doubtful = states <= SMALL_SEARCH or not groups or len(groups) < len(sets)
     for keywords in (PROPERTIES, (*BEHAVIOUR, *CONSTRAINTS)):
         named = dict(_iter_constants(formulas, formulas.roots(*keywords)))
         for value, node in named.items():
-            images = {_rename(value, swap) for swap in swaps}
-            if not images <= named.keys():
+            permuted = {_rename(value, swap) for swap in swaps}
+            if not permuted <= named.keys():
                 flaw = f"permutes {format_value(value)}, which is singled out at {formulas.locate(node)}"
                 return Doubt("SYMMETRY", flaw)
-            is_doubtful |= bool(images - {value})
+            is_doubtful |= bool(permuted - {value})
     return Doubt("SYMMETRY") if is_doubtful else None
 
 
