@@ -5,12 +5,15 @@ The programs are in tests/cases/programs; the first lines of each say what its m
 
 import json
 import os
+import runpy
 import select
 import shlex
 import shutil
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -19,6 +22,7 @@ from precede.checker.cli import run
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
 from precede.checker.programs import ProgramError, RecordedProgram
+from precede.checker.programs.control import build_environment
 from tests.common.fixtures.example_nodes import EXAMPLES, node, on_receive
 
 CASES = Path(__file__).parents[1] / "cases" / "programs"
@@ -149,6 +153,26 @@ def test_a_maelstrom_node_fails_with_its_own_error_and_a_trace(words, options, s
     assert said in str(error) and said in error.trace.violation.explanation
     again = subprocess.run(str(error).partition("To see it: ")[2], shell=True, capture_output=True, text=True)
     assert said in again.stdout.splitlines()[-1]
+
+
+RAISING_NODE = """import sys, threading
+def fail(error):
+    raise error
+for line in sys.stdin:
+    for error in (ValueError("first"), KeyError("last")):
+        threading.Thread(target=fail, args=[error]).start()
+"""
+
+
+@sweep
+def test_a_silent_maelstrom_node_is_told_its_last_exception():
+    Path("raising.py").write_text(RAISING_NODE)
+    adapter = runpy.run_path("maelstrom.py")
+    node = adapter["HostedNode"]([sys.executable, "raising.py"])
+    with patch.dict(os.environ, build_environment("off")), closing(node):
+        assert node.restart(1)
+        with pytest.raises(adapter["Failure"], match="did not answer `init`; it raised KeyError: 'last'"):
+            adapter["Run"](node, 1, 2).start("grid")
 
 
 @sweep

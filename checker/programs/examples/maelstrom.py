@@ -1,11 +1,15 @@
 """Runs an unchanged node of Maelstrom's broadcast workload: precede check --program "python3 maelstrom.py ./your-node".
 
-Each `init` starts a new instance. After each input the node is asked to `read`, and the new messages count as
-delivered. Give `--topology total` or `line` before the node's command for another topology than Maelstrom's grid.
+Maelstrom is a test bench whose nodes exchange lines of JSON. This adapter translates between them and precede's own
+lines. Each `init` starts a new instance. After each input the node is asked to `read`, and the new
+messages count as delivered. Give `--topology total` or `line` before the node's command for another topology than
+Maelstrom's grid.
 
 precede puts a host into a node in Python or JavaScript, which controls its timers and threads. The host says
 {"host": ...}, and answers each of these commands with {"output", "timer", "remarks"}, or with {"ended"}:
 {"new": seed} starts an instance, {"line": text} gives it a line, {"wait": true} lets time pass, {"end": true} ends it.
+"timer" says that the node may act by itself, and "remarks" are lines for precede. An answer may also have "exception",
+the last one that the node did not catch.
 """
 
 import json
@@ -97,7 +101,8 @@ class HostedNode:
 
     def __init__(self, words):
         self.words, self.process, self.timer, self.remarks = words, None, False, []
-        self.patience = None  # in seconds
+        self.patience = None  # how many seconds to wait for an answer; None: for ever
+        self.exception = None  # as in the host's last answer, like `timer` and `remarks`
 
     def restart(self, seed):
         """Start a new instance. Returns False if there is no host in it."""
@@ -131,7 +136,7 @@ class HostedNode:
         if "ended" in answer:
             process, self.process = self.process, None
             raise process.explain_end(answer["ended"], answer.get("cause"))
-        self.timer, self.remarks = answer["timer"], answer["remarks"]
+        self.timer, self.remarks, self.exception = answer["timer"], answer["remarks"], answer.get("exception")
         return answer["output"]
 
     def close(self):
@@ -192,8 +197,10 @@ class Run:
 
     def __init__(self, node, me, processes):
         self.node, self.me, self.nodes = node, f"n{me - 1}", [f"n{p}" for p in range(processes)]
-        self.packets, self.replies, self.requests, self.partial = [], {}, 0, ""
-        self.read, self.has_answered_read = set(), False
+        self.packets = []  # the messages to other nodes that precede has not been told yet
+        self.replies, self.requests = {}, 0  # the unread replies to the client by request number; the last number
+        self.partial = ""  # the node's output after its last line break
+        self.read, self.has_answered_read = set(), False  # the values in its last answer to `read`
 
     def start(self, topology):
         self.call(type="init", node_id=self.me, node_ids=self.nodes)
@@ -239,8 +246,10 @@ class Run:
             if str(self.requests) in self.replies:
                 return self.replies.pop(str(self.requests))
             self.collect(self.node.wait())
-        raised = [remark.partition("the node ")[2] for remark in self.node.remarks if " raised " in remark]
-        hint = f"; it {raised[-1]}" if raised else "; is it flushed?" if body["type"] == "init" else ""
+        if self.node.exception:
+            hint = f"; it raised {self.node.exception}"
+        else:
+            hint = "; is it flushed?" if body["type"] == "init" else ""
         raise Failure(f"the node did not answer `{body['type']}`{hint}")
 
     def step(self, event):
@@ -253,6 +262,7 @@ class Run:
             raise Failure(f"{failure} ({ONE_WORKLOAD}: is this node for another?)") from None
 
     def play(self, event):
+        """Turn a send, a receipt or a timer into Maelstrom's messages. Then ask the node what it has delivered."""
         is_idle = False
         if event["type"] == "send":
             sender, number = map(int, event["message"].split("."))
@@ -264,6 +274,7 @@ class Run:
                 if not self.packets and not is_idle:
                     self.collect(self.node.wait())
                     is_idle = not self.node.timer
+        # `read` must list only values that were broadcast, and all that it has listed before.
         reply = self.call(type="read")
         if "messages" not in reply and ("value" in reply or reply.get("type") != "read_ok"):
             raise OtherWorkload(f'its `read` gave {json.dumps(reply)[:100]}, without "messages"')

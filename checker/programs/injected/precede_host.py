@@ -57,6 +57,8 @@ _line_lengths: list[int] = []
 """For each line in the node's input pipe: how many of its bytes are unread."""
 _empty_polls = _reads_at_poll = 0
 """The number of polls in a row that found nothing, and `virtual.reads` at the last poll."""
+_last_exception: str | None = None
+"""The class and the message of the last exception that a thread or task of the node did not catch."""
 _driver = iter(())
 """Advancing it makes something happen when all threads are blocked."""
 
@@ -128,7 +130,9 @@ class _Started:
 
 
 def _note_exception(error: BaseException) -> None:
-    virtual.remarks.add(f"warning the node raised {type(error).__name__}: {error}".partition("\n")[0])
+    global _last_exception
+    _last_exception = f"{type(error).__name__}: {error}".partition("\n")[0]
+    virtual.remarks.add(f"warning the node raised {_last_exception}")
 
 
 def _patch_threads() -> None:
@@ -285,6 +289,7 @@ def _drive(commands, answers: int, node_input: int, node_output: int, preloaded:
             "output": output.decode(errors="replace"),
             "timer": not is_idle and (bool(_timers()) or "clock" in virtual.remarks),
             "remarks": sorted(virtual.remarks - {"clock"}),
+            "exception": _last_exception,
         }
         _write(answers, _dumps(answer).encode() + b"\n")
         command = _loads(commands.readline() or '{"end": true}')
