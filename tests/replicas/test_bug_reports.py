@@ -186,6 +186,15 @@ def test_a_test_that_does_not_show_its_bug_is_reported(export):
     assert code == 3 and "does NOT show the bug" in text
 
 
+@slow
+def test_what_the_library_prints_is_not_taken_for_the_verdict_of_the_test(export):
+    shutil.copy(CASES / "lww_clock.py", ".")
+    repair("lww_clock.py", "import time", "import atexit, time\natexit.register(print, 'BUG: cleanup fails: busy')")
+    check(replica="lww_clock.py", trace="t.json", sends=2)
+    code, text = export("r.py")
+    assert code == 0 and "the test shows the bug" in text
+
+
 REGISTER = """
 {head}
 class Register:

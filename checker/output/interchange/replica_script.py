@@ -1,5 +1,9 @@
 """Exports a trace of replicas as a Python script that drives their program, or a class whose file is not at hand.
 
+The replicas are those of a CRDT library; a replica's *view* is the value that it shows to its user. The script starts
+one process for each replica, gives them the trace's inputs as lines of JSON, and tests whether they fail or their views
+are wrong as in the trace. `_DRIVER` is the part of it that is always the same.
+
 A class that can be read gets a better test, from `bug_report`.
 """
 
@@ -28,6 +32,12 @@ except ImportError:
     ENVIRONMENT = {"PYTHONHASHSEED": "0", **os.environ}
     print("precede is not installed, so the program's clock and random numbers are not pinned")
 
+def report_bug(bug, error=None):
+    print(f"BUG: {bug}")
+    if "PRECEDE_VERIFY" in os.environ:
+        print("#precede", json.dumps([bug, error]))
+    sys.exit(1)
+
 class Replica:
     """One process of the program. It answers each line of JSON with one line, and prints its view after each step."""
 
@@ -45,8 +55,11 @@ class Replica:
         watchdog.cancel()
         answer = json.loads(line) if line else {"error": f"the process ended with code {self.process.wait()}"}
         if answer.get("error"):
-            print(f"{'' if label == 'start' else 'BUG: '}replica {self.me} fails: {answer['error']} ({label})")
-            sys.exit(2 if label == "start" else 1)
+            failure = f"replica {self.me} fails: {answer['error']} ({label})"
+            if label != "start":
+                report_bug(failure, str(answer["error"]))
+            print(failure)
+            sys.exit(2)
         self.view = answer.get("view")
         print(f"replica {self.me}: {label:<24} {json.dumps(self.view, sort_keys=True)}", flush=True)
         return [packet["body"] for packet in answer.get("packets") or ()] or answer.get("update")
@@ -138,7 +151,7 @@ def _conclude(trace: Trace) -> list[str]:
     if len(trace.compared) == 2:
         a, b = trace.compared
         test = f"json.dumps(replica{a}.view, sort_keys=True) != json.dumps(replica{b}.view, sort_keys=True)"
-        yes, no = f"BUG: the views of replicas {a} and {b} differ", "the views are equal"
+        bug, otherwise = f"the views of replicas {a} and {b} differ", "the views are equal"
     else:
         answers = {one.process: one.answer for one in (trace.program.exchanges if trace.program else ()) if one.step}
         try:
@@ -148,8 +161,8 @@ def _conclude(trace: Trace) -> list[str]:
         except (ValueError, LookupError, TypeError, RecursionError):
             raise UsageError("the trace lacks the answers of the replicas: use the original trace") from None
         test = " and ".join(f"replica{me}.view == {view!r}" for me, view in views.items()) or "True"
-        yes, no = (
-            f"BUG: these views violate {printable(violation.property)}",
+        bug, otherwise = (
+            f"these views violate {printable(violation.property)}",
             "the views are not those that were recorded",
         )
-    return [f"if {test}:", f"    print({yes!r})", "    sys.exit(1)", f"print({no!r})"]
+    return [f"if {test}:", f"    report_bug({bug!r})", f"print({otherwise!r})"]

@@ -98,7 +98,7 @@ async function step(me, call, pause = 0) { // Makes a call of replica `me`, afte
     return update && copy(update);
   } catch (error) {
     console.error(error);
-    conclude(true, `replica ${me} fails: ${error}`);
+    conclude(true, `replica ${me} fails: ${error}`, `${error}`);
   }
 }
 
@@ -145,7 +145,8 @@ async function deliverAll() { // Another version of the library may send more pa
   }
 }
 
-function conclude(isBug, bug) {
+function conclude(isBug, bug, error = null) {
   console.log(isBug ? `BUG: ${bug}` : "passed");
+  if (isBug && process.env.PRECEDE_VERIFY) console.log("#precede", JSON.stringify([bug, error]));
   process.exit(isBug ? 1 : 0);
 }

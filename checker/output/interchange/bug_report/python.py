@@ -36,7 +36,7 @@ _DECLARATION = re.compile(
 _IMPORT = re.compile(r"^import (?P<name>\w+)\n", re.MULTILINE)
 _VARIABLE = re.compile(r"^(?P<name>elapsed) = 0.*\n", re.MULTILINE)
 _GUARDED_IMPORT = re.compile(r"^try:\n    (import \w+\n)except ImportError.*\n    sys\.exit.*\n", re.MULTILINE)
-_GLOBALS = "host", "hosts", "loop", "copy", "json", "random", "traceback", "elapsed"
+_GLOBALS = "host", "hosts", "loop", "copy", "json", "os", "random", "traceback", "elapsed"
 """The variables and modules that the functions of the templates still need after the class is defined."""
 _DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 

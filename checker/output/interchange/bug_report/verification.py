@@ -1,4 +1,11 @@
-"""Runs an exported test before it is written, so that nobody files a report that does not show its bug."""
+"""Runs an exported test before it is written, so that nobody files a report that does not show its bug.
+
+`precede trace export` turns a counterexample of CRDT replicas into a test that needs no precede. There are several
+versions of that test (`Detail`). The long ones have a *harness*, which gives each replica the clock and the random
+numbers that it had in the check. The short, *plain* ones are just calls and an assertion, and may lose the bug or fail
+for another reason. This module runs a long version as the reference, and chooses the shortest that fails in the same
+way.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +30,11 @@ from .pruning import is_branch
 REPETITIONS = 3
 """A test must fail this often in a row, since a library may have a source of chance that the test does not pin."""
 COULD_NOT_START = 2
+"""The exit code of a test that fails before its first step, as when the library is missing. 1 means the bug."""
+BUG_PREFIX = b"#precede "
+"""If PRECEDE_VERIFY is set, a test with a harness that finds a bug prints this, and then a `_Bug` as a JSON list."""
+VIEW_LINE = re.compile(rb"^replica \d+: .*", re.MULTILINE)
+"""What a test with a harness prints after each step: the replica and its view, which is the value that it shows."""
 
 
 class VerifiedTest(NamedTuple):
@@ -58,6 +70,7 @@ def export_verified_test(trace: Trace, language: str | None, model: str | None, 
     for test in _list_plain_tests(trace, source, reference, folder):
         if all(_fails_alike(test, trace, reference, folder) for _ in range(REPETITIONS)):
             return _accept(test, language)
+    # No plain version will do. One with a harness must show the bug each time, and a shortened one in the same way.
     for test in () if reference.obstacle else tests:
         runs = (_run(test, trace, folder) for _ in range(REPETITIONS))
         failed = next((run for run in runs if run.obstacle or (run != reference and test is not tests[-1])), None)
@@ -74,15 +87,25 @@ def _accept(test: BugTest, language: str | None) -> VerifiedTest:
     return VerifiedTest(convert_test(test, language), message)
 
 
-class _Run(NamedTuple):
-    """`obstacle` is None if the test has shown the bug, and else what happened. `lines` are its views and verdict.
+class _Bug(NamedTuple):
+    """A bug as a test reports it: a `sentence` for people, and the `error` of a replica; None if only the views are
+    wrong. Each is cut to its first line."""
 
-    `exit_code` is None if the test did not end.
+    sentence: str
+    error: str | None
+
+
+class _Run(NamedTuple):
+    """One run of a test with a harness. `obstacle` is None if it has shown the trace's bug, and else what happened.
+
+    `views` are its lines that match `VIEW_LINE`. `exit_code` is None if it did not end. `bug` is the bug that it
+    reported, if any.
     """
 
     obstacle: str | None
-    lines: tuple[bytes, ...] = ()
+    views: tuple[bytes, ...] = ()
     exit_code: int | None = None
+    bug: _Bug | None = None
 
 
 def _list_plain_tests(trace: Trace, source: ClassSource | None, reference: _Run, folder: Path) -> Iterator[BugTest]:
@@ -109,8 +132,9 @@ def _fails_alike(test: BugTest, trace: Trace, reference: _Run, folder: Path) -> 
         if done.returncode != reference.exit_code:
             return False
         if conclusion.kind == "failure":
-            errors = (line.partition(b" fails: ")[2] for line in reference.lines if line.startswith(b"BUG: "))
-            return all(error.removesuffix(b": ") in done.stderr for error in errors)
+            # The interpreter prints an uncaught exception as "Class: message", or without a message as "Class".
+            error = reference.bug.error if reference.bug else None
+            return (error or "").removesuffix(": ") in done.stderr.decode(errors="replace")
         printed = [json.loads(views) for views in re.findall(rb"^views: (.*)", done.stdout, re.MULTILINE)]
         is_as_recorded = printed == [[json.loads(view.recorded) for view in conclusion.views]]
         return is_as_recorded and conclusion.bug.encode() in done.stderr
@@ -122,25 +146,37 @@ def _run(test: BugTest, trace: Trace, folder: Path) -> _Run:
     expects_failure, exception = plan_conclusion(trace).kind == "failure", _find_exception(trace)
     expects_crash = expects_failure and not exception
     try:
-        done = run_test(test, folder)
+        done = run_test(test, folder, PRECEDE_VERIFY="1")
     except TimeoutExpired:
         return _Run(None if expects_crash else f"it did not end within {TEST_SECONDS} s")
     except OSError as error:
         return _Run(f"{'node' if test.language == 'javascript' else 'Python'} cannot be started: {error.strerror}")
-    lines = tuple(line for line in done.stdout.splitlines() if line.startswith((b"replica ", b"BUG: ")))
-    if verdicts := [line for line in lines if line.startswith(b"BUG: ")]:
-        is_expected = (b" fails: " in verdicts[-1]) == expects_failure and exception.encode() in verdicts[-1]
-        return _Run(None if is_expected else f"it says {excerpt(verdicts[-1], 200)}", lines, done.returncode)
+    views = tuple(VIEW_LINE.findall(done.stdout))
+    if bug := _read_bug(done.stdout):
+        is_expected = (bug.error is not None) == expects_failure and exception in (bug.error or "")
+        quoted = excerpt(f"BUG: {bug.sentence}".encode(errors="replace"), 200)
+        return _Run(None if is_expected else f"it says {quoted}", views, done.returncode, bug)
     if done.returncode == 0:
         return _Run("it passes; the code may have changed, or depend on something that the test does not pin")
     if expects_crash and done.returncode not in (1, COULD_NOT_START):  # the library has ended the process
-        return _Run(None, lines, done.returncode)
+        return _Run(None, views, done.returncode)
     errors = [line for line in done.stderr.splitlines() if b"rror" in line and not line.startswith(b" ")]
     cause = excerpt(errors[-1], 200) if errors else f"exit code {done.returncode}"
     return _Run(f"it could not start ({cause}); write it into the folder of the class and its library")
 
 
+def _read_bug(output: bytes) -> _Bug | None:
+    """Return the bug that a test has reported in its output; None if there is none."""
+    reports = [line.removeprefix(BUG_PREFIX) for line in output.splitlines() if line.startswith(BUG_PREFIX)]
+    with suppress(ValueError, RecursionError):  # the library may print anything
+        match json.loads(reports[-1]) if reports else None:
+            case [str(sentence), str() | None as error]:
+                return _Bug(sentence.partition("\n")[0], error and error.partition("\n")[0])
+    return None
+
+
 def _find_exception(trace: Trace) -> str:
-    """Return the class of the exception with which a replica fails in the trace; "" if there is none."""
+    """Return the class of the exception with which a replica fails in the trace; "" if there is none, as after a crash.
+    The replica's answer has it in the form "Class: message"."""
     match = re.match(r"(\w+): ", trace.replica_error, re.ASCII)
     return match[1] if match else ""
