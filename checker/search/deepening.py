@@ -7,6 +7,9 @@ A *small search* checks the same problem with fewer sends; `series` runs each on
 
 Both work for models, programs and replicas. A run with few sends is also a run within any larger bound, so a
 counterexample from a small search is valid for the whole problem.
+
+A *send* is one message of the application; for the replicas of a CRDT library it is one operation. An `Outcome` is what
+a check returns, with its `result`. `engine` names a way to search, such as "states" or "histories".
 """
 
 from __future__ import annotations
@@ -55,6 +58,7 @@ def check_with_smaller_bounds(
     if series.failed_sends is not None:
         note = f"the check with --sends {series.failed_sends} ends in an error; run it to see which"
         result = replace(result, notes=(*result.notes, note))
+    # If small searches have found violations, report those of the search that violates the most properties.
     violated = [small for small in series.searches if small.result.verdict == Verdict.VIOLATED]
     if not violated:
         return _with_result(outcome, result)
@@ -78,14 +82,15 @@ class _Schedule:
         self._on_progress = on_progress
         self._time_limit = series.limits.seconds or inf
         self._started = search_time()
-        self._next_pause = min(FIRST_PAUSE, self._time_limit / 4)
+        self._next_pause = min(FIRST_PAUSE, self._time_limit / 4)  # in seconds since the start
         memory_limit = series.limits.memory_bytes
-        self._pause_memory = inf if memory_limit is None else (current_memory() + memory_limit) / 2
-        self._progress = Progress(0, 0, 0, 0, 0.0, 0)
+        self._pause_memory = inf if memory_limit is None else (current_memory() + memory_limit) / 2  # in bytes
+        self._progress = Progress(0, 0, 0, 0, 0.0, 0)  # the check's latest report
         self._own_seconds = 0.0
         """The time of the check itself, without its pauses, when it reported `_progress`."""
 
     def __call__(self, progress: Progress) -> None:
+        """Pass on a report of progress, and pause for small searches if it is time."""
         if self._on_progress is not None:
             self._on_progress(progress)
         series, elapsed = self._series, self._elapsed()
@@ -106,6 +111,7 @@ class _Schedule:
         with use_workers(1):  # the workers belong to the paused search
             series.extend(seconds, progress.engine, self._is_worth_a_pause, self._on_progress)
         elapsed = self._elapsed()
+        # The intervals grow geometrically, but the next pause comes at the latest halfway to the time limit.
         self._next_pause = min(max(self._next_pause, elapsed * REPEAT_FACTOR), (elapsed + self._time_limit) / 2)
 
     def finish(self, stopped: Stopped) -> None:
@@ -141,9 +147,11 @@ class _Schedule:
         return self._own_seconds * self._predict_growth(sends, lambda counts: counts.states + counts.transitions)
 
     def _fits_in_time(self, sends: int, seconds: float) -> bool:
+        """Return whether the search with `sends` sends should end within `seconds`."""
         return sends <= 2 or self._predict_seconds(sends) <= seconds  # one search predicts too little
 
     def _fits_in_memory(self, sends: int, seconds: float) -> bool:
+        """Return whether the search with `sends` sends has a chance, if the check itself has run out of room."""
         return sends <= 2 or self._predict_growth(sends, lambda counts: counts.states) <= HOPELESS_FACTOR
 
     def _is_worth_a_pause(self, sends: int, seconds: float) -> bool:
@@ -183,6 +191,7 @@ def check_deepest_bound(series: SearchSeries[Outcome], on_progress: OnProgress =
                     reason = f"with {_describe_sends(result)}, {result.stopped or 'the search was left open'}"
                     break
                 last = small
+                # The model refuses further sends: no run has as many as this bound allows.
                 if sending is not None and sending.reached is not None and sending.reached < sends:
                     reason = "a larger bound has no further runs"
                     break

@@ -10,6 +10,10 @@ that histories leave undecided go back to the state engine.
 
 A *program* is an external implementation that is checked like a model. `forget_marks` resets the counts of executed
 labelled statements (*marks*), so that those of a search that was given up do not enter the result.
+
+The state engine may use *partial-order reduction* (`search_states`). A *scenario* is a user's script of sends. A model
+is *direct* if it has no buffers, relays or control packets; otherwise histories must track all *transmissions* of
+packets, which costs more. Histories may call the model in ways that no run does, so an error there is *unconfirmed*.
 """
 
 from __future__ import annotations
@@ -194,6 +198,7 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress, series:
             problem.calls.forget_marks()
         result = engines.with_totals(engines.run_states(problem))
         return replace(result, notes=(*result.notes, CALLED_IN_NO_RUN))
+    # What remains is `--engine states`, and the choice of `auto`.
     if search.engine == "states" or not _allows_histories(problem):
         return engines.with_totals(search_states(problem, engines.run_states))
     if _is_simple_problem(problem):
@@ -210,8 +215,8 @@ class _EngineRunner:
         self.limits = limits
         self.series = series
         self.on_progress = on_progress
-        self.seconds = 0.0
-        self.interrupted: str | None = None
+        self.seconds = 0.0  # of all searches so far
+        self.interrupted: str | None = None  # the reason, once Ctrl-C has stopped one
 
     def run_states(self, problem: Problem, max_states: int | None = None) -> Result:
         """Run the state engine, on about `max_states` global states at most if that is given."""

@@ -3,6 +3,9 @@
 The search pauses while the `series` of *small searches* solves the problem with 1, 2, ... sends. Their sizes are
 extrapolated to the full bound, scaled by the measured speed, and rounded so that the report claims no false precision.
 All times here are processor time (`speed_meter`), so that other programs on the computer do not change an estimate.
+
+`Forecast`, at the end of this file, is the entry point. There are three engines: "states" and "reduced" visit global
+states, the latter with partial-order reduction, and "histories" tries pairs of one process's state and a packet.
 """
 
 from __future__ import annotations
@@ -136,7 +139,7 @@ def grows_regularly(sizes: Sequence[SearchSize], costs: CostModel) -> bool:
 
 
 def measure_progress(progress: Progress, calls: ModelCalls) -> SearchSize:
-    """Return the size of a running search."""
+    """Return the size of a running search. `calls.marks` counts the model's calls, by their coverage."""
     return SearchSize(progress.states, progress.transitions, sum(calls.marks.values()))
 
 
@@ -226,11 +229,12 @@ class Forecast:
         self._problem = question
         self._say = say
         self._series = series or build_series(copy_program(question))
-        self._last: Progress | None = None
-        self._lines: list[str] = []
+        self._last: Progress | None = None  # the latest report of the running search
+        self._lines: list[str] = []  # what was last said, so as not to repeat it
+        # Bytes: in use when the search began, and the most that it can get.
         self._base_memory = self._available_memory = 0
         self._meter = SpeedMeter(0.0)
-        self._next_estimate_time = 0.0
+        self._next_estimate_time = 0.0  # in processor seconds
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress, and make an estimate if one is due."""

@@ -74,6 +74,7 @@ def replay_failure(
     taken = 0
     failing: Event | None = None
     error = stored or ModelError(f"{calls.loaded.name} failed in the search, but not when its run was repeated")
+    # The repeated calls must not count in the report of which statements of the model have run.
     with calls.marks_apart():
         try:
             run = Run(calls, bounds, scenario)

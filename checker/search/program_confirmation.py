@@ -53,20 +53,26 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
     """Replay a program's counterexamples and add notes. Raises ProgramError if it now replies differently.
 
     A run that is stuck only because `--timers` keeps a timer from firing is no violation: its verdict is incomplete.
+
+    The replies of the program are cached, so the sequences of inputs behind the verdict are also run again, to see that
+    it is deterministic.
     """
-    ends: list[Node] = []
+    ends: list[Node] = []  # the last states of the counterexamples
     properties = tuple(_confirm_property(found, problem, program, ends) for found in result.properties)
     answers = program.answers
     if ends or (result.verdict == Verdict.HOLDS and answers.is_rechecked):
         answers.recheck_determinism(ends)
+    # Say what the verdict assumes. A `Detail` is a note that is printed only with --verbose.
     notes: list[str] = [
         Detail(
             f"the program answered {len(answers.steps):,} distinct sequences of inputs; "
             f"{answers.pool.repeated:,} answers were asked for again, and were the same"
         )
     ]
+    # Maelstrom is a test bench whose protocol a program may speak in place of precede's own.
     if program.is_maelstrom(problem.bounds.processes) and problem.bounds.sends == 1:
         notes.append(ONE_BROADCAST_NOTE)
+    # The last rule is the coarsest way to tell which messages a packet carries.
     if answers.batches == BATCH_RULES[-1]:
         notes.append(BATCH_NOTE)
     if program.merge_states:

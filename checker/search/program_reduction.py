@@ -1,11 +1,20 @@
-"""Searches a program without following each order of its inputs through all global states.
+"""Checks an external program faster, by guessing which of its states behave alike and then testing that guess.
 
-A *program* is an external implementation whose state precede cannot see. So "a, then b" and "b, then a" lead to two
-different states, and every repeated acknowledgement to yet another, even if the program treats them all alike.
+A *program* is an implementation that precede runs as a child process, and whose state it cannot see. A state (`Node`)
+is just the sequence of inputs so far. So "a, then b" and "b, then a" lead to two different states, and every repeated
+acknowledgement to yet another, even if the program treats them all alike.
 
-The search runs on a guess of which states behave alike (`GuessedProgram`). The guess is not trusted: a counterexample
-is replayed on the program itself, and "holds" requires that the program answers as guessed on every sequence of inputs
-that a process can get. docs/internals/reduction.md has the argument.
+`Guesser` tries one `GuessedProgram` after another, each a rule that merges such states, in three stages:
+
+1. It model-checks the guessed program, which has far fewer states.
+2. A counterexample counts only if the program itself repeats it.
+3. "Holds" counts only if the program answers as guessed on every sequence of inputs that a process can get. These
+   sequences form an automaton (`Continuations`). If one is answered differently, it is kept `exact`, and the next guess
+   is tried. docs/internals/reduction.md has the argument.
+
+`program.answers` caches the program's replies. Its `remarks` say whether the clock and random numbers were CONTROLLED,
+or the CLOCK was read; a program that reads it cannot be guessed. With `--merge-states` the user vouches that states are
+equal if the program reports the same "state".
 """
 
 from __future__ import annotations
@@ -138,7 +147,11 @@ class Guesser:
         return None
 
     def _list_guesses(self) -> Iterator[GuessedProgram]:
-        """Yield the guesses that are worth a search, the boldest first."""
+        """Yield the guesses that are worth a search, the boldest first.
+
+        The *forgetful* ones come first, if they fit the replies so far. After each `yield` the caller has tested the
+        guess, and `answers.exact` has grown if the program has contradicted it.
+        """
         program = self._program
         forgetful = partial(ForgetfulProgram, program.command, timers=program.timers, original=program)
         refuted = None
@@ -244,14 +257,21 @@ class Guesser:
 
     @property
     def _may_use_bulk(self) -> bool:
-        """Bulk mode is faster, but cannot tell which step has read the clock or drawn a random number."""
+        """Whether the child process may hold back its replies until it has answered all that it has read (*bulk mode*).
+
+        That is faster, but cannot tell which step has read the clock or drawn a random number.
+        """
         answers = self._program.answers
         return answers.remarks == {control.CONTROLLED} and answers.has_stamps
 
     def _test_by_reading(
         self, model: GuessedProgram, automata: dict[Node, Continuations], watch: LimitMonitor
     ) -> int | None:
-        """Return the number of the program's states if it answers as guessed; else None. Raises OpaqueProgram."""
+        """Test a guess by reading the variables of a Python program, so that each state gets each input only once.
+
+        Returns the number of the program's states if it answers as guessed; else None. Raises OpaqueProgram if its
+        state cannot be read.
+        """
         remarks: set[str] = set()
         start = partial(ChildProcess, self._program.words, self._program.answer_limit, remarks, "states")
         try:
@@ -288,6 +308,7 @@ class Guesser:
                 'of inputs. Fewer --sends need fewer, and --merge-states trusts the program\'s "state" instead',
                 stacklevel=1,
             )
+        # Try bulk mode first. If the program then uses a clock or random numbers, repeat the test without it.
         for is_bulk in (True, False) if self._may_use_bulk else (False,):
             bulk = "on" if is_bulk else "off"
             remarks: set[str] = set() if is_bulk else answers.remarks

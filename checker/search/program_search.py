@@ -49,6 +49,8 @@ def search_program(problem: Problem, program: Program, search: Search, on_progre
 
 
 def _search_and_confirm(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:
+    """Run `search`. If the program fails in a step, find out whether a real run has that step."""
+
     def search_states(problem: Problem) -> Result:
         """Search for the run to a failure: on global states, unless `search` can work on a guess of the program."""
         if may_guess(problem):
@@ -72,6 +74,7 @@ def _search_and_confirm(problem: Problem, program: Program, search: Search, on_p
                 _ = error.trace  # recording it needs the program
         except ProgramError as other:
             raise (other if other.is_unknown_message or error.is_guessed else error) from None
+        # The failure was met under a guess of which states behave alike, and is neither confirmed nor ruled out.
         if error.is_guessed and result.verdict == Verdict.INCOMPLETE:
             properties = tuple(PropertyResult(property_name(item), Verdict.INCOMPLETE) for item in problem.properties)
             result = replace(result, properties=properties, complete=False, exhaustive=False)
@@ -98,6 +101,7 @@ def _search_slow_timers_first(problem: Problem, program: Program, search: Search
     slow = replace(slow, restriction=SLOW_TIMERS, shortest=False)
     if slow.stopped and slow.verdict != Verdict.VIOLATED:
         return slow
+    # The short second search, with any timing. Its result is taken if it is complete or violates a safety property.
     full = search(replace(problem, limits=replace(limits, states=ANY_TIMER_STATES, spent=slow.seconds)))
     if full.complete or any(p.witness and p.name != "Delivery" for p in full.properties):
         return replace(full, seconds=slow.seconds + full.seconds)
@@ -111,7 +115,7 @@ def _search_slow_timers_first(problem: Problem, program: Program, search: Search
 
 
 def _remove_joint_steps(found: PropertyResult) -> PropertyResult:
-    """Remove from a counterexample the joint steps, which `SlowTimerProgram` has added to the program."""
+    """Remove from a counterexample the steps of all processes together, by which `SlowTimerProgram` lets time pass."""
     if found.witness is None:
         return found
     schedule = tuple(event for event in found.witness.schedule if not isinstance(event, JointEvent))

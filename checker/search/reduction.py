@@ -1,12 +1,16 @@
 """Decides when `--engine auto` searches global states with partial-order reduction, and completes that search.
 
-The reduced search (`explicit.reduced_search`) skips states that differ only in when a packet without effect arrives, or
-a fault occurs. It keeps the verdicts, but its counterexamples may be longer, and it cannot show a fair cycle that
-violates Delivery or Agreement. So `search_states` puts it between two *full* searches, which have no
-reduction.
+The *reduced* search (`explicit.reduction`) skips states that differ only in when a packet without effect arrives, or a
+fault occurs. It keeps the verdicts, but its counterexamples may be longer. It also cannot show a *fair cycle*: a run
+that goes on for ever, neglects no enabled step, and yet leaves a message undelivered, against the liveness properties
+Delivery or Agreement. So `search_states` puts it between two *full* searches, which have no reduction.
 
 A full search comes first: it finishes a small problem, and finds short counterexamples. Another one afterwards looks
 for shorter counterexamples than the reduced search has found, and for the fair cycles that it has not ruled out.
+
+The result reports how often the model's statements have run. `forget_marks` and `marks_apart` see to it that only one
+of these searches counts for that. The property Minimality can be violated in four ways, its *parts*, and its result
+also counts the states and packets that violate each.
 """
 
 from __future__ import annotations
@@ -47,6 +51,7 @@ def search_states(problem: Problem, run: RunStates, first: Result | None = None)
     if first is None:
         if not may_reduce(problem):
             return run(problem, None)
+        # A "probe" is a full search that obeys the limit only once it has met a step that the reduction could save.
         first = run(replace(problem, search=SearchOptions("states", keep="probe")), FULL_SEARCH_STATES)
         if first.stop_reason is not StopReason.STATE_LIMIT:
             return first

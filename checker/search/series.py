@@ -4,6 +4,9 @@ Four parts of precede want to know how the problem behaves with fewer sends: the
 estimate of a long search (`estimate`), and the largest completed bound and `--sends auto` (`deepening`). They share
 this series, so that a search with two sends is made only once. `search` returns one member, `extend` adds members
 while a long check pauses, and `extrapolate_count` predicts the size of a larger search from them.
+
+An `engine` names a way to search: "states" (global states), "reduced" (the same with partial-order reduction),
+"histories" (states of single processes), or "auto" to let precede choose.
 """
 
 from __future__ import annotations

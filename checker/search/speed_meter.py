@@ -1,4 +1,9 @@
-"""Measures the processor time that a running search needs for a unit of its work, whatever else loads the computer."""
+"""Measures the processor time that a running search needs for a unit of its work, whatever else loads the computer.
+
+`estimate` multiplies this speed with the predicted size of a long search, to tell the user how long it will take. The
+unit of *work* is the caller's. An interval does not count if the search has paused in it, to compile code or for *small
+searches*: those with fewer sends, from which the size is predicted.
+"""
 
 from __future__ import annotations
 
@@ -29,8 +34,8 @@ class SpeedMeter:
     """
 
     def __init__(self, start: float) -> None:
-        self.intervals = 0
-        self.wall_time = self.processor_time = self.work = 0.0
+        self.intervals = 0  # how many have counted
+        self.wall_time = self.processor_time = self.work = 0.0  # their totals; the times in seconds
         self._last: Sample | None = None
         self._next_sample_time = start + WARM_UP_SECONDS
 

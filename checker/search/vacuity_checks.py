@@ -4,6 +4,10 @@ A model that never lets anyone send twice keeps causal order, but for a poor rea
 - `downgrade_unfinished_scenario` searches for one run that sends and delivers all messages of a scenario;
 - `add_sending_report` finds out how many sends a run can have, and whether a sender can be *blocked*: the model refuses
   a send that the bound allows, and may do so for ever (a violation of SendProgress).
+
+A *scenario* is a user's script of the messages to send. Both searches subclass those of the explicit-state engine, in
+which a state is a vector (`row`) that begins with the number of each process's local state. They run within
+`marks_apart`, so that they do not count in the report of which statements of the model have run.
 """
 
 from __future__ import annotations
@@ -94,7 +98,10 @@ def _new_monitor(problem: Problem, result: Result, states: int | None, on_progre
 
 
 class _SendProgressSearch(BreadthFirstSearch):
-    """Expands only the states in which the bound allows another send: no others can refuse one."""
+    """Expands only the states in which the bound allows another send: no others can refuse one.
+
+    `allowed_sends` is the most sends that the bound allows in a run, and `reached_sends` the most in any state so far.
+    """
 
     allowed_sends = 0
     reached_sends = 0
@@ -104,6 +111,7 @@ class _SendProgressSearch(BreadthFirstSearch):
         return self.reached_sends == self.allowed_sends and super().is_decided
 
     def _frontier(self) -> Array:
+        """Return the states of the current level that may still send, and update `reached_sends`."""
         numbers = super()._frontier()
         rows = (half.row[begin : half.size[0]] for half, begin in zip(self.level, self.begin, strict=True))
         sent = np.concatenate([self.space.locals.sent[own[:, : self.space.processes]].sum(axis=1) for own in rows])
@@ -125,6 +133,7 @@ def check_send_progress(
     search.allowed_sends, counterexample = allowed, None
     try:
         search.run()
+        # No state is stuck with a refused send. A run may still go round a cycle on which the send stays refused.
         if search.complete and bit not in search.violations and (lasso := search.search_lasso(find_livelock)):
             counterexample = build_lasso_result(search, "SendProgress", *lasso).witness
     except (Aborted, MemoryError):

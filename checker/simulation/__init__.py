@@ -1,5 +1,6 @@
-"""The papers' simulation studies: measure the cost of control information at scale, under seeded random workloads.
+"""Discrete-event simulation: measures what algorithms for causal order cost at scale, under seeded random workloads.
 
-`workload` generates the sends and arrivals. `simulation` runs any model on them in Python; `compiled/` runs seven
-compiled algorithms. `study/` repeats the papers' studies on Spark, and `compare/` compares any models on one workload.
+The costs are delays, and the size of the *control information* that an algorithm attaches to each message. `workload`
+generates the sends and arrivals. `simulation` runs any model on them in Python; `compiled/` runs fast versions of seven
+algorithms. `study/` repeats the papers' studies on Spark, and `compare/` compares any models on one workload.
 """

@@ -1,6 +1,12 @@
-"""Simulate one model, compiled algorithm or external program without Spark, and return the metrics.
+"""Simulate one model, compiled algorithm or external program in this process: `precede study simulate`.
 
-A wait is *false* if all messages that must come first are already delivered.
+`simulate_seeds` draws one random run of a `Workload` for each seed, and combines the metrics of the runs: the size of
+what the algorithm attaches to each *copy* (a message to one destination), how long copies wait, and how many were
+delivered wrongly. A wait is *false* if all messages that must come first are already delivered; `truth` names the order
+that decides this. That is causal order, or *semantic* order, in which only dependent messages are ordered.
+
+`engine` is "kernel" for the fast compiled version that some built-in algorithms have; otherwise the Python model runs.
+A *reading* is one interpretation of an ambiguous step of an algorithm, and a kernel implements only some.
 """
 
 from __future__ import annotations
@@ -184,6 +190,7 @@ def _simulate_compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth
 
 
 MAX_PURITY_STATES = 3000
+"""The global states that `require_pure` searches."""
 
 
 def require_pure(loaded: LoadedModel, load: Workload) -> None:

@@ -1,4 +1,9 @@
-"""Reproducible random numbers: one stream per seed, process and purpose, and delays computed by hashing a counter."""
+"""Reproducible random numbers: one stream per seed, process and purpose, and delays computed by hashing a counter.
+
+A simulation must give every algorithm the same workload. With separate streams, drawing more send times changes no
+destination or delay. Packets that an algorithm adds, such as acknowledgements (*signals*), get their delays from a hash
+instead, so they use up no stream, and Python and compiled code (`@kernel`) agree on them.
+"""
 
 # mypy: disable-error-code="no-any-return"
 
@@ -12,7 +17,8 @@ from precede.checker.support.native.arrays import Floats, Integer, Word
 from precede.checker.support.native.kernels import kernel
 
 INTERVALS, COUNTS, DESTINATIONS, DELAYS, DEPENDENCES = range(5)
-"""The purposes that a random stream can have."""
+"""What a stream is for: the times between sends, the numbers of destinations, the destinations, the network delays, and
+whether a send depends on the event before it."""
 
 EXPONENTIAL, CONSTANT, UNIFORM, HEAVY = range(4)
 DISTRIBUTIONS = {"exponential": EXPONENTIAL, "constant": CONSTANT, "uniform": UNIFORM, "heavy": HEAVY}

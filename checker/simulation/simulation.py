@@ -1,10 +1,16 @@
-"""Discrete-event simulation of any model in Python. It is slow, but the reference for cross-checking the kernels.
+"""Discrete-event simulation of any model in Python. It is slow, but the reference for the compiled algorithms.
 
-The workload fixes the send times and each copy's delay; other packets (signals, relayed or late ones) draw their own
-delays. An arriving packet is offered to the model at once; if it must wait, it is offered again after every step of its
+A `Schedule` fixes the send times, and the delay of each *copy* (a message to one destination). Other packets draw their
+own delays: *signals* (control messages), and copies that are relayed or leave late. `Simulation`, the last class, runs
+the model on it, and records each copy's size and times. `PastTracker` follows the true order beside the model, to count
+early deliveries and *false* waits: those of a copy whose predecessors are all delivered.
+
+An arriving packet is offered to the model at once; if it must wait, it is offered again after every step of its
 process, oldest first. Among several steps the first is taken (internal steps take turns). Internal steps happen as soon
-as they are enabled; joint steps of all processes (view changes) never do. For the cross-check, each copy's control
-information is encoded as triples of integers and hashed to the *digest* that the kernels compute.
+as they are enabled; joint steps of all processes (view changes) never do.
+
+Tests compare a model with its compiled version (*kernel*). For that, what the model attaches to each copy is encoded as
+triples of integers, and hashed to the *digest* that the kernel computes too.
 
 Throughout, `p` is a process (from 1), `m` a message and `c` a copy; the last two are indices into the `Schedule`.
 """
@@ -196,7 +202,7 @@ class Simulation:
             raise UsageError(f"{type(model).__name__} has optional steps, and a workload does not say when they happen")
         self.model, self.schedule, self.truth, self.fifo = model, schedule, truth, channel == "fifo"
         n = schedule.processes
-        self.pure = PureModel(model)
+        self.pure = PureModel(model)  # calls the model so that it cannot change a stored state
         self.states: list[Any] = [self.pure.call("start", p, n) for p in range(1, n + 1)]
         self.waiting: list[list[InTransit]] = [[] for _ in range(n)]  # per process: packets not yet accepted
         self.queued: list[list[int]] = [[] for _ in range(n)]  # per process: sends not yet accepted by the model
@@ -210,18 +216,18 @@ class Simulation:
         self.pasts = PastTracker(schedule, truth)
         copies = len(schedule.dest)
         self.delivered = np.full(copies, -1.0)  # this and the arrays below become the `Outcome`
-        self.buffered = np.zeros(copies, np.bool_)
-        self.free_since = np.full(copies, -1.0)
+        self.buffered = np.zeros(copies, np.bool_)  # whether it had to wait
+        self.free_since = np.full(copies, -1.0)  # when its wait became false; -1: never
         self.units, self.bytes = np.full(copies, -1, np.int32), np.full(copies, -1, np.int32)
         self.digest = np.zeros(copies, np.uint64)
-        self.order: list[int] = []
+        self.order: list[int] = []  # the copies in the order of their delivery
         self.under_way: set[int] = set()
         """The copies that have been transmitted at least once."""
         self.events = [0] * n  # per process: its steps so far
-        self.internal_steps = [0] * n
+        self.internal_steps = [0] * n  # per process: how many so far, to let the alternatives take turns
         self.held: list[set[int]] = [set() for _ in range(n)]
         """For each process, the copies that have arrived but are not yet delivered."""
-        self.timers: dict[int, InTransit] = {}
+        self.timers: dict[int, InTransit] = {}  # of an external program: the running timer of each process
         self.too_early = self.duplicates = self.packets_in_transit = 0
         self.evaluated = 0  # the deliveries that could have been too early
         self.is_cut_off = False

@@ -25,7 +25,10 @@ Floats = NDArray[np.float64]
 
 
 def apply_channel_order(channel: Ints, arrived: Floats, kind: str) -> Floats:
-    """Return the arrival times. On FIFO channels, delay each copy until its channel's earlier ones have arrived."""
+    """Return the arrival times. On FIFO channels, delay each copy until its channel's earlier ones have arrived.
+
+    `channel` and `arrived` have an entry for each copy, in the order of sending. `kind` is "unordered" or "fifo".
+    """
     if kind == "unordered":
         return arrived
     order = np.argsort(channel, kind="stable")

@@ -1,4 +1,8 @@
-"""Runs one long test for a sender that is blocked only after many messages, as by a window that never reopens."""
+"""Runs one long test for a sender that is blocked only after many messages, as by a window that never reopens.
+
+An exhaustive check makes only a few sends, so it would miss a model that refuses the 256th. The violated property is
+SendProgress: a send that the bound allows must become possible in the end. `calls` gives access to the user's model.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +20,7 @@ LONG_RUN_SENDS = 300
 SEMANTIC_SENDS = 20
 """Under semantic order a send has an alternative for each earlier event, which makes long runs slow."""
 STEPS_PER_SEND = 8
+"""The run is cut off after this many steps for each send, since a model may be able to idle for ever."""
 
 
 def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str | None:

@@ -1,4 +1,9 @@
-"""Memoises model calls for the guided random search and the shrinker, whose many short runs repeat the same calls."""
+"""Memoises model calls for the guided random search and the shrinker, whose many short runs repeat the same calls.
+
+The cache also keeps each call's *coverage*, by which the search recognises a run that did something new. A *label* is a
+comment that names a statement of the model, and a call leaves one byte (`_marks`) for each thing that such a statement
+can do.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +31,7 @@ class CachedCalls(ModelCalls):
     def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
         super().__init__(loaded, bounds)
         self.covered: set[CallCoverage] = set()
+        # By method and hashable arguments: the answer and its coverage.
         self._cache: dict[Any, tuple[Any, CallCoverage]] = {}
 
     def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:

@@ -1,4 +1,10 @@
-"""`precede seek`: runs the guided random search, shrinks one trace for each violated property, and reports them."""
+"""`precede seek`: runs the guided random search, shrinks one trace for each violated property, and reports them.
+
+`find_violations` is the entry point. The search (`GuidedSearch`) tries biased random runs of the `loaded` model, or of
+an external `Program`, and keeps those that did something rare in a *corpus*, to mutate them. That reaches bounds which
+are too large for an exhaustive check. A violating run is usually long, so `Shrinker` removes all that the violation
+does not need. The rest of this file gives the result as text and as JSON.
+"""
 
 from __future__ import annotations
 
@@ -45,10 +51,10 @@ class SeekResult(JobResult):
 
     loaded: LoadedModel
     bounds: Bounds
-    properties: tuple[str, ...]
+    properties: tuple[str, ...]  # the names of those that were checked
     seed: int
     statistics: SearchStatistics
-    violations: dict[str, ShrunkViolation]
+    violations: dict[str, ShrunkViolation]  # by the name of the property
 
     @property
     def verdict(self) -> str:
@@ -129,6 +135,7 @@ def find_violations(
     def search() -> SearchStatistics:
         return GuidedSearch(loaded, bounds, properties, seed).run(runs, seconds, on_text)
 
+    # A program's replies may reveal that precede has misunderstood it; the search then starts again.
     statistics = loaded.model.answers.retry(search) if isinstance(loaded.model, Program) else search()
     names = {property_name(p): p for p in properties}
     violations = {}
@@ -149,6 +156,7 @@ def format_report(result: SeekResult) -> Iterator[str]:
     yield f"{result.loaded.name}{command}{readings_suffix(result.loaded.readings, result.loaded.model)}"
     runs = f"{stats.runs:,} runs (seed {result.seed}) of {describe_bounds(result.bounds)}"
     counts = EventCounts(stats.sends, stats.deliveries, stats.steps)
+    # Some property had a chance to fail: for CausalOrder, say, a message was delivered.
     is_exercised = any(getattr(counts, REQUIRED_EVENTS.get(name, "steps")) for name in result.properties)
     if result.violations:
         yield f"violated: {', '.join(name for name in result.properties if name in result.violations)}; in {runs}"
@@ -164,9 +172,9 @@ def format_report(result: SeekResult) -> Iterator[str]:
             rows.append([name, "incomplete", "", "", ""])
         else:
             small = found.trace
-            left = f"{small.bounds.processes} processes, {small.bounds.sends} sends, {len(small.steps)} steps"
+            size = f"{small.bounds.processes} processes, {small.bounds.sends} sends, {len(small.steps)} steps"
             length = f"{len(found.discovery.schedule)}"
-            rows.append([name, "violated", f"{found.discovery.run:,}", length, left])
+            rows.append([name, "violated", f"{found.discovery.run:,}", length, size])
     yield from (line.plain for line in format_table(rows, right=(2, 3)))
     for name in result.properties:
         if stats.skipped[name]:

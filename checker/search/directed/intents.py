@@ -4,6 +4,10 @@ Take the run "P sends a, P sends b, Q receives P's message 2". Without the first
 names a message that does not exist. Its intent says "Q receives the packet of that send" instead, and still works.
 
 A sequence of intents is a *script*. A *lasso* is a run whose last part repeats for ever.
+
+`build_script` turns the events of a run (its `schedule`) into intents, and `replay_script` executes intents that the
+caller may have changed. `Run` executes a model step by step, and `Monitor` tells which properties a step violates. A
+*signal* is a control packet, which belongs to no message.
 """
 
 from __future__ import annotations
@@ -162,6 +166,7 @@ class _Execution:
 
 
 def _build_intent(run: Run, sends: dict[MessageId, int], event: Event) -> Intent:
+    """Return the intent for the next event of `run`. `sends` has the position of each message among all sends."""
     if isinstance(event, SendEvent):
         return Intent(event, len(sends))
     if isinstance(event, ReceiveEvent) or (isinstance(event, FaultEvent) and event.sender is not None):
@@ -174,6 +179,7 @@ def _build_intent(run: Run, sends: dict[MessageId, int], event: Event) -> Intent
 
 
 def _find_packet(run: Run, event: ReceiveEvent | FaultEvent) -> Transit | None:
+    """Return the packet in transit that an event names: by its place on its channel, or else by its message."""
     if event.sender is not None:
         channel = run.on_channel(event.sender, event.process)
         return channel[event.place] if event.place < len(channel) else None
@@ -182,4 +188,5 @@ def _find_packet(run: Run, event: ReceiveEvent | FaultEvent) -> Transit | None:
 
 
 def _matching_packets(run: Run, message: MessageId | None, sender: int, to: int) -> list[Transit]:
+    """Return the packets of a message (None: the signals) on one channel, the oldest first."""
     return [t for t in run.on_channel(sender, to) if t.message == message]

@@ -1,7 +1,15 @@
-"""Writes a recorded run as a scenario file (`core.scenario`), which `precede check --scenario` can explore.
+"""Writes a recorded run (a `Trace`) as a scenario file, which `precede check --scenario` can explore.
 
-The scenario fixes the sends and, as far as its language can, the order of arrivals. The recorded run, up to its
-violation, is one of the runs that follow it; `require_reproduced` checks that.
+A *scenario* is a script that restricts a check to some runs, so that a user can edit a counterexample and ask "what
+if". It fixes the sends and, as far as its language can, the order of arrivals:
+
+    processes 3
+    m1: 1 -> 2, 3
+    m2: 2 -> 3 after m1
+    arrive at 3: m2, m1
+
+`format_scenario` writes it. The recorded run, up to its violation, is one of the runs that follow the scenario;
+`require_reproduced` checks that. A `MessageId` is a sender and the number of its message.
 
 `arrive at D: X, Y` lets D receive Y only once X has arrived: D has delivered X, holds it, or must leave it waiting in
 transit. A lost message never arrives, and a copy of a duplicated message can still be in transit after its delivery. So
@@ -226,6 +234,7 @@ def require_reproduced(trace: Trace, text: str, model: str | None = None) -> Non
     """
     source = f"the trace was made by {printable(trace.source)[:200]}"
     if trace.program or (model is None and _is_file_reference(trace.model)):
+        # The run was made with a step of the model removed.
         if trace.is_ablated:
             raise UsageError(f"a scenario runs the whole model and cannot show this violation: {source}")
         return
@@ -251,6 +260,7 @@ def _explain_mismatch(trace: Trace, text: str, loaded: LoadedModel) -> str | Non
     name = trace.violation.property if trace.violation else None
     item = None if name is None or _is_file_reference(name) else select_properties([name], loaded.model, trace.model)[0]
     monitor, loop = Monitor(() if item is None else (item,)), LoopMonitor(property_name(item or "Delivery"))
+    # Replay the run. `monitor` checks each step, and `loop` the part that repeats for ever, from step `trace.loop` on.
     violated = monitor.wrong_at_start(run)
     for number, event in enumerate(trace.schedule[: trace.violated_after]):
         if number == trace.loop:

@@ -1,9 +1,14 @@
 """Guided random search, in the style of a fuzzer: biased random runs, and mutations of runs that did something rare.
 
-Each run is summarised by its *features*: the labelled statements that it executed, the number of undelivered messages
-in its causal pasts, and the number of facts that its processes store. A run with a rare feature joins the *corpus* and
-is later mutated: the next run follows its changed *script* (see `intents`), then continues at random. Finding
-no violation proves nothing.
+It serves bounds that are too large to explore in full. Finding no violation proves nothing. Each run (a `Walk`) draws
+its own `Biases`, the probabilities with which it chooses its steps, and is then summarised by its *features*:
+
+- which labelled statements of the model it executed;
+- how many messages each process knows of, how many are undelivered, and how far later ones have overtaken those;
+- how many *facts* ("message M must still reach process d") each process stores.
+
+A run with a rare feature joins the *corpus*, as a *script*: its events in a form (`Intent`) that stays valid when
+others are removed. A later run follows a mutated script from the corpus, and then continues at random.
 """
 
 from __future__ import annotations
@@ -63,7 +68,7 @@ class SearchStatistics:
     deliveries: int = 0
     corpus_size: int = 0
     seconds: float = 0.0
-    stopped: str = ""
+    stopped: str = ""  # why the search ended; empty if every property is violated
     found: dict[str, Discovery] = field(default_factory=dict)
     evaluated: Counter[str] = field(default_factory=Counter)
     """For each property, its instances in the runs up to its first violation. Repeated ones count each time."""
@@ -88,8 +93,8 @@ class GuidedSearch:
         self.calls = CachedCalls(loaded, bounds)
         self.seed = seed
         self.statistics = SearchStatistics()
-        self._undecided = {property_name(p): p for p in properties}
-        self._feature_counts: Counter[Hashable] = Counter()
+        self._undecided = {property_name(p): p for p in properties}  # the properties that are not violated yet
+        self._feature_counts: Counter[Hashable] = Counter()  # how many runs have had each
         self._corpus: list[CorpusRun] = []
 
     def run(

@@ -1,10 +1,14 @@
 """Shrinks a violating run: removes parts as long as the rest violates the same property.
 
-This is delta debugging over a *script*, the run as a sequence of intents (see `intents`). The result is locally
+This is delta debugging over a *script*: the run as a sequence of *intents*. An intent is an `event` that stays valid
+when others are removed, because a send and the receipts of its packets share a number, `send`. The result is locally
 minimal: no single reduction makes it smaller. `minimization` explores whether any smaller run exists.
 
 A *reduction* is a function that yields *candidates*: the script with one change, such as a message or a process less.
 `Shrinker` replays each, and goes on with the first that still violates the property and is smaller (`RunSize`).
+
+Where the model may react to an event in several ways, the event has the number of its *alternative*. A *lasso* is a run
+whose events from index `loop` on repeat for ever.
 """
 
 from __future__ import annotations
@@ -247,7 +251,7 @@ class Shrinker:
     def __post_init__(self) -> None:
         self.property = self.item if isinstance(self.item, str) else self.item.name
         self.monitor = Monitor((self.item,))
-        self.tried = 0
+        self.tried = 0  # the number of candidates replayed
         self._calls: dict[Bounds, CachedCalls] = {}
 
     def replay(self, bounds: Bounds, schedule: Schedule, loop: int | None = None) -> ViolatingRun:

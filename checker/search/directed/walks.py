@@ -4,7 +4,9 @@ The idea comes from probabilistic concurrency testing (Burckhardt et al., ASPLOS
 and a few packets are delayed. This finds violations that need few delays much more often than choosing each event
 uniformly. Each run draws its own `Biases`, so that different runs favour different violations.
 
-A *script* is a sequence of events to follow first (see `intents`). A *joint step* changes all processes at once.
+The guided search (`search`) makes one `Walk` for each run, and may give it a *script* of events to follow first. `Run`
+executes the events on the model, and `Monitor` reports the properties that they violate. A *joint step* changes all
+processes at once.
 """
 
 from __future__ import annotations
@@ -115,11 +117,11 @@ class Walk:
         self.schedule: list[Event] = []
         self.violations: dict[str, int] = dict.fromkeys(monitor.wrong_at_start(self.run), 0)
         self._bounds, self._monitor, self._biases, self._rng = bounds, monitor, biases, rng
-        self._priority: dict[int, float] = {}
-        self._late: set[int] = set()
+        self._priority: dict[int, float] = {}  # by the number of a packet in transit; the lowest value goes first
+        self._late: set[int] = set()  # the packets that stay in transit as long as possible
         self.overtaking: set[tuple[int, int]] = set()
         self.deliveries = 0
-        self._waited: set[int] = set()
+        self._waited: set[int] = set()  # see `waits`
         self._last_sender: int | None = None
         self._last_deliverer: int | None = None
 
@@ -219,6 +221,7 @@ class Walk:
 
     def _draw_receipt(self, transit: Transit) -> ReceiveEvent:
         alternative = self._rng.randrange(self.run.offers(transit))
+        # In a simple model, the message alone identifies the packet.
         if self.run.is_short:
             return ReceiveEvent(transit.packet.to, transit.message, alternative)
         place = self.run.place_of(transit)

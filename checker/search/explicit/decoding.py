@@ -1,10 +1,12 @@
 """Decodes the search's integers into Python values, for counterexamples and for properties written in Python.
 
-The kernels know states, pasts and packets only by their numbers in `tables`. The first half of `Decoder` turns such a
-number back into its value. The second half (from `decode_path`) turns the transitions of a run into events, such as
-"process 2 receives 1.1", which the reference semantics can replay.
+The compiled search knows packets, causal pasts and *local states* (a model state with its past) only by their numbers
+in `tables`. The first half of `Decoder` turns such a number back into its value. The second half (from `decode_path`)
+turns the transitions of a run into events, such as "process 2 receives 1.1" (the first message of process 1), which the
+reference semantics can replay.
 
-A `row` is a state vector (see `state_vectors`). A transition is an *action*: the number `place * MAX_ALTERNATIVES +
+A `row` is a state vector: the local state of each process, perhaps the fault counts, and from index `head` on the
+packets in transit, padded with zeros. A transition is an *action*: the number `place * MAX_ALTERNATIVES +
 alternative`. The *place* says what happens, and the *alternative* which of the model's possible reactions is taken.
 Places are numbered in this order: sends, internal steps, the joint step, crashes, restarts, and then the receipt,
 duplication and loss of each packet in transit (see `actions`).
@@ -54,7 +56,7 @@ class FullState(NamedTuple):
 
     locals: tuple[tuple[State, Past, frozenset[Sent], int], ...]
     transit: tuple[PacketInTransit, ...]
-    faults: tuple[int, ...]
+    faults: tuple[int, ...]  # duplicates, losses, crashes and restarts
 
 
 class Decoder:
@@ -63,12 +65,13 @@ class Decoder:
     def __init__(self, space: StateSpace) -> None:
         self.space = space
         self.successor: Callable[[Array, int], Array] | None = None
-        self._pasts: dict[int, Past] = {}
-        self._sent: dict[int, Sent] = {}
+        """Returns the state vector after an action. The search sets it before it decodes a path."""
+        self._pasts: dict[int, Past] = {}  # cache of `decode_past`
+        self._sent: dict[int, Sent] = {}  # cache of `decode_send`
         self._deliveries: list[tuple[Message, ...]] = [()]
         """This and the next: for each timeline so far, `delivery_sequence` and `simultaneous_deliveries`."""
         self._simultaneous: list[frozenset[int]] = [frozenset()]
-        self._delivered: dict[int, list[Message]] = {}
+        self._delivered: dict[int, list[Message]] = {}  # cache of `delivered_set`
 
     def decode_send(self, event: int) -> Sent:
         """Return the message of a send event with the causal past before it."""
@@ -102,6 +105,7 @@ class Decoder:
         return self._pasts[number]
 
     def _decode_timeline(self, timeline: int) -> tuple[LocalEvent, ...]:
+        """Return the events of a timeline, the oldest first. It is stored as a linked list, the newest first."""
         timelines, found = self.space.timelines, []
         while timeline:
             event, delivery = int(timelines.event[timeline]), int(timelines.delivery[timeline])
@@ -326,10 +330,12 @@ class Decoder:
         return left
 
     def _receive_step(self, local: int, packet: int) -> int:
+        """Return the first cached step by which a local state receives a packet."""
         known = self.space.known_steps
         return int(known.values[find_slot(known.keys, pair_key(local, packet))])
 
     def _step_packets(self, step: int) -> list[int]:
+        """Return the packets that a cached step transmits."""
         first = int(self.space.steps.first[step])
         items: list[int] = self.space.local_packets.items[first : first + self.space.steps.length[step]].tolist()
         return items

@@ -1,7 +1,11 @@
 """Counts the distinct sends, deliveries and steps that a search reached, to detect vacuous results.
 
-A result is *vacuous* if a property holds only because nothing was sent or delivered. A *local state* is a model state
-with its causal past, whose *owner* is that process. *Light* pasts merge similar sends into one *representative*.
+A result is *vacuous* if a property holds only because nothing tested it: a model that never delivers keeps causal
+order. After a search, the engines call `weigh_evidence`, which turns such a "holds" into "incomplete".
+
+The search does not count events as it goes. They are read off the *local states* that it has reached, each a model
+state with the causal past of its process (the `owner`). A past has the `newest` send that it knows of each process,
+from which the earlier ones are reached, and the bit mask `own` of the messages that its owner has delivered.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -34,8 +38,8 @@ def weigh_evidence(
 def count_events(space: StateSpace, local_states: Array) -> EventCounts:
     """Count the events in the pasts of these local states, given as numbers or as a boolean mask.
 
-    A send is identified by its message and its causal past, a delivery by the send and the receiver. With light pasts
-    or symmetry only representatives are counted.
+    A send is identified by its message and its causal past, a delivery by the send and the receiver. A search that
+    merges similar sends, by abstracting their pasts or by symmetry, counts one of each kind.
     """
     past = space.locals.past[: int(space.locals.size[0])][local_states]
     events = int(space.sends.size[0])
@@ -55,12 +59,17 @@ def may_have_refused_send(space: StateSpace) -> bool:
         if space.bounds.crashes:
             return True
         caches.append(space.receive_cache)
+    # A cache is a hash map, in which the key 0 marks a free slot and a negative value a refusal.
     return any(np.any(cache.values[cache.keys != 0] < 0) for cache in caches)
 
 
 @kernel
 def mark_events(wanted: Int32s, pasts: Pasts, sends: Sends, per_process: int, sent: Bytes, delivered: Bytes) -> None:
-    """For each past in `wanted`, mark its owner's newest send in `sent` and its owner's deliveries in `delivered`."""
+    """For each past in `wanted`, mark its owner's newest send in `sent` and its owner's deliveries in `delivered`.
+
+    `sent` is indexed by send event (0: none), and `delivered` by send event and receiver. `per_process` is the most
+    messages that one process may send.
+    """
     for past in wanted:
         owner = pasts.owner[past]
         sent[pasts.newest[past, owner]] = 1

@@ -1,10 +1,12 @@
 """Explains a counterexample in words, given the violated property bit and the run that ends with the violation.
 
-A *fact* says that a message must still reach a destination; Minimality demands that states and packets hold exactly the
-facts that causal order requires.
+The search records only which bit was violated, and where. So each function here decodes the last states of the run
+(`schedule`) from their integer vectors and finds the culprit again, to write, for example, "process 3 delivers 2.1
+although 1.1 ... is not delivered there". 2.1 is the first message of process 2.
 
-The search records only which bit was violated, and where. So each function here decodes the last states of the run and
-finds the culprit again, to write, for example, "process 3 delivers 2.1 although 1.1 ... is not delivered there".
+A decoded state has for each process the tuple (model state, causal past, messages received and not delivered, number of
+sends before its last restart). A *fact* says that a message must still reach a destination; the property Minimality
+demands that states and packets hold exactly the facts that causal order requires.
 """
 
 from __future__ import annotations
@@ -123,6 +125,7 @@ def _explain_minimality(
 
 
 def _describe_fact(holder: str, kind: str, verb: str, message: MessageId, to: int) -> str:
+    """Say that `holder` lacks or has a fact. `kind` is "missing" or "redundant"."""
     claim = f"fact that {format_message_id(message)} must still reach {to}"
     if kind == "missing":
         return f"{holder} does not {verb} the required {claim}"

@@ -1,8 +1,19 @@
 """Entry points of the explicit-state engine: check properties, or enumerate all states, transitions or packets.
 
-The engine enumerates global states, each stored as an integer vector (*row*). It marks violations with one or more
-*bits* for each property. A *lasso* is a run that ends in a cycle. Minimality says that states and packets hold exactly
-the *facts* ("message M must still reach process d") that causal order requires.
+`explore` visits every global state that the user's algorithm (the *model*, called through `calls`) can reach within the
+`bounds` on processes, sends and faults. It works in three stages:
+
+1. A `Search` runs over a `StateSpace`, which stores each state as an integer vector (`row`) and each transition as a
+   number (*action*). Each property has one or more bits of a mask, and its `violations` map a bit to the place of
+   its first violation. `watch` stops the search at a limit or at Ctrl-C.
+2. A liveness property, such as Delivery (every message is delivered in the end), can also be violated by a *lasso*: a
+   run that goes round a cycle for ever. The cycle must be *fair*: no step that it could always take is left out.
+   `_search_cycles` looks for one among the stored states.
+3. Each property gets its verdict, with a counterexample that is decoded and explained.
+
+Minimality says that states and packets hold exactly the *facts* ("message M must still reach process d") that causal
+order requires. It has four bits: a fact is missing or redundant, in a state or in a packet. A *local state* is the
+state of one process with its causal past. A *program* is external code that is checked in place of a Python model.
 """
 
 from __future__ import annotations
@@ -48,12 +59,14 @@ from .storage.tables import Array
 from .symmetry.process_symmetry import SymmetrySearch
 
 SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch, "random": RandomWalks}
+"""The class for each value of the argument `search` of `explore`."""
 SEARCH_BY_STORAGE: dict[str, type[Search]] = {
     "fingerprints": HashCompactionSearch,
     "orbits": SymmetrySearch,
     "reduced": ReducedSearch,
     "probe": ProbingSearch,
 }
+"""The variants of breadth-first search, by the argument `keep` of `explore`."""
 OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
 MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
 ARRIVAL_UNKNOWN = (
@@ -77,24 +90,30 @@ def explore(
     seed: int = 0,
     walks: int = 10_000,
 ) -> Result:
-    """Explore every run of the model within the bounds (or of the scenario) and check the properties.
+    """Explore every run of the model within the bounds, or of the `scenario` (a script of sends), and check properties.
 
     `search` is bfs (gives shortest counterexamples), dfs or random (`walks` walks, chosen by `seed`). `keep` says what
-    bfs stores: rows (whole state vectors), fingerprints (64-bit hashes) or orbits (one hash for all states that differ
-    only by a permutation of processes; `require_symmetric_problem` says when that is allowed). With "reduced" it
-    stores the rows of a partial-order reduction (see `allows_reduction`); for "probe" see `ProbingSearch`.
+    bfs stores:
+
+    - "rows": whole state vectors;
+    - "fingerprints": only their 64-bit hashes;
+    - "orbits": one hash for all states that differ only by a permutation of processes (`require_symmetric_problem` says
+      when that is allowed);
+    - "reduced": the state vectors of a partial-order reduction (see `allows_reduction`);
+    - "probe": as "rows", but the limit on states applies only once the search meets a step that this reduction could
+      save. The caller uses that to choose between the two.
 
     Raises UsageError for options that do not apply, and ModelError or PropertyError if the model or a user's property
     fails. After a limit, Ctrl-C or lack of memory the result is incomplete and contains everything found so far.
     """
-    kind = _select_search(search, keep)
+    search_class = _select_search(search, keep)
     has_facts = calls.has_facts()
     checked = tuple(p for p in properties if p != "Minimality" or has_facts)
     bits = assign_bits(checked)
     with LimitMonitor(limits or Limits(), on_progress, "reduced" if keep == "reduced" else "states") as watch:
         try:
             space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
-            run = kind.over(space, watch, checked, *bits.values())
+            run = search_class.over(space, watch, checked, *bits.values())
         except Aborted:
             raise CallDoesNotReturn(f"{calls.loaded.name}: start does not return") from None
         if isinstance(run, RandomWalks):
@@ -102,11 +121,13 @@ def explore(
         with record_early_stop(watch):
             run.check_initial_state()
             run.run()
+        # All states were visited, even if the search for cycles is stopped and resets `complete`.
         exhaustive = run.complete
         cycles = _search_cycles(run, bits)
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
         results = [_decide_property(run, property_name(item), bits, cycles) for item in properties]
+        # A property that no reached local state has put to the test is "incomplete" rather than "holds".
         is_reached = space.locals.reached[: int(space.locals.size[0])] != 0
         verdicts, event_counts = weigh_evidence(results, properties, run.monitor, is_reached)
         omission_notes = () if run.omission is None else (OMISSION_NOTE.format(run.omission),)
@@ -160,9 +181,11 @@ class CycleFindings(NamedTuple):
 def _search_cycles(run: Search, bits: dict[str, int]) -> CycleFindings:
     """Look for fair cycles among the states of a complete search. If a limit stops that, the search is incomplete."""
     finders = _select_cycle_finders(run, bits) if run.complete else {}
+    # These two searches do not keep the full graph. `returns` says that they could not rule out a cycle in it.
     may_hide_cycles = isinstance(run, HashCompactionSearch | ReducedSearch) and run.returns
     findings = CycleFindings({}, list(finders) if may_hide_cycles else [])
     run.watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
+    # In a `graded` space all runs to a state are equally long, so there is no cycle.
     keeps_graph = isinstance(run, BreadthFirstSearch | DepthFirstSearch) and not run.space.graded
     try:
         if finders and keeps_graph and is_acyclic(run.space):  # much cheaper than a search of the graph
@@ -177,6 +200,7 @@ def _search_cycles(run: Search, bits: dict[str, int]) -> CycleFindings:
 
 
 def _decide_property(run: Search, name: str, bits: dict[str, int], cycles: CycleFindings) -> PropertyResult:
+    """Return the verdict on a property. Only Minimality can lack bits: if the model states no facts."""
     if name not in bits:
         return NO_FACTS_RESULT
     if name in cycles.undecided:
@@ -218,14 +242,15 @@ def build_property_result(run: Search, name: str, bits: int) -> PropertyResult:
     violated_bits = [bit for bit in sorted(run.violations) if bit & bits]
     violated_bits.sort(key=lambda bit: run.violations[bit].steps)
     counts = _count_minimality_violations(run) if name == "Minimality" else {}
+    # NoNeedlessDelay forbids holding back a deliverable message, and so must know when each has arrived.
     if not violated_bits and name == "NoNeedlessDelay" and run.complete and run.space.calls.delivers_stored:
         return PropertyResult(name, Verdict.INCOMPLETE, note=ARRIVAL_UNKNOWN, empty=True)
     if not violated_bits:
         return PropertyResult(name, Verdict.HOLDS if run.complete else Verdict.INCOMPLETE, counts=counts)
-    witnesses = {bit: build_counterexample(run, bit, name) for bit in violated_bits}
-    notes = [f"{part}: {witnesses[bit].explanation} ({run.violations[bit].steps} steps)"
-             for part, bit in MINIMALITY_PARTS.items() if bit in witnesses]  # fmt: skip
-    return PropertyResult(name, Verdict.VIOLATED, witnesses[violated_bits[0]], counts, "; ".join(notes))
+    counterexamples = {bit: build_counterexample(run, bit, name) for bit in violated_bits}
+    notes = [f"{part}: {counterexamples[bit].explanation} ({run.violations[bit].steps} steps)"
+             for part, bit in MINIMALITY_PARTS.items() if bit in counterexamples]  # fmt: skip
+    return PropertyResult(name, Verdict.VIOLATED, counterexamples[violated_bits[0]], counts, "; ".join(notes))
 
 
 def _select_cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:
@@ -235,20 +260,21 @@ def _select_cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleF
         "Agreement": partial(find_lasso, bit=bits.get("Agreement")),
         "SendProgress": find_livelock,
     }
+    # DEADLOCK is the bit of Delivery. A bit is `pending` if some state violates its property should a run stay there.
     undecided = {DEADLOCK, *run.monitor.global_monitor.pending} - run.violations.keys()
     return {name: find for name, find in finders.items() if bits.get(name) in undecided}
 
 
 def build_lasso_result(run: Search, name: str, prefix: list[int], cycle: list[int]) -> PropertyResult:
-    """Return the violation of a liveness property by a run that goes round a fair cycle for ever."""
+    """Return the violation of a liveness property by a run that takes the actions `prefix`, then `cycle` for ever."""
     (schedule, _, last), space = run.replay_actions(prefix + cycle), run.space
     if name == "Delivery" or (name == "Agreement" and space.calls.program):  # `program_confirmation` replays programs
         heading = f"the last {len(cycle)} steps can go on for ever, fairly, and these are never delivered"
-        witness = replace(explain_undelivered(run.decoder, schedule, last, heading), loop=len(prefix))
+        counterexample = replace(explain_undelivered(run.decoder, schedule, last, heading), loop=len(prefix))
     else:
-        with space.calls.marks_apart():
-            witness = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
-    return PropertyResult(name, Verdict.VIOLATED, witness)
+        with space.calls.marks_apart():  # a replay must not count as coverage of the model's statements
+            counterexample = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
+    return PropertyResult(name, Verdict.VIOLATED, counterexample)
 
 
 def build_delivery_lasso_result(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
@@ -260,9 +286,10 @@ def build_counterexample(run: Search, bit: int, name: str) -> Counterexample:
     """Return the run to the first violation of a property bit, with its explanation."""
     schedule, before, after = run.trace_to(run.violations[bit])
     item, calls = run.monitor.by_name.get(name, name), run.space.calls
-    is_users = isinstance(item, UserProperty) and item.words is not None  # its explanation shows the arguments
-    is_of_set = item == "CausalOrder" and calls.delivers_atomically  # only a replay tells which step was atomic
-    needs_replay = is_users or is_of_set or item in ("FifoOrder", *GLOBAL_PROPERTIES)
+    # Some explanations need a replay in plain Python, such as those that show the arguments of a user's property.
+    shows_arguments = isinstance(item, UserProperty) and item.words is not None
+    delivers_sets = item == "CausalOrder" and calls.delivers_atomically  # only a replay tells which step was atomic
+    needs_replay = shows_arguments or delivers_sets or item in ("FifoOrder", *GLOBAL_PROPERTIES)
     if needs_replay and not calls.program:  # `program_confirmation` replays the runs of programs
         with calls.marks_apart():
             scenario = run.space.scenario if item == "SendProgress" else None
@@ -275,6 +302,7 @@ def _count_minimality_violations(run: Search) -> dict[str, int | None]:
     counts: dict[str, int | None] = {}
     for part, bit in MINIMALITY_PARTS.items():
         table = "locals" if part.endswith("states") else "packets"
+        # How often each entry counts: 0 if it was not reached, else 1, or under symmetry the number of its renamings.
         multiplicities = run.multiplicities(table)
         wrong = multiplicities[(getattr(run.space, table).flags[: len(multiplicities)] & bit) != 0]
         counts[part] = int(np.sum(wrong, dtype=np.int64)) if run.complete else None
@@ -284,8 +312,8 @@ def _count_minimality_violations(run: Search) -> dict[str, int | None]:
 class PacketCounts(NamedTuple):
     """The packets and signals that a search found in transit.
 
-    `counts` says for each of them with how many different causal pasts it occurs. `stopped` is the reason for an early
-    end, or None if the whole bound was explored.
+    `counts` says for each of them with how many different causal pasts it occurs. `states` is the number of global
+    states visited. `stopped` is the reason for an early end, or None if the whole bound was explored.
     """
 
     counts: list[tuple[Packet | Signal, int]]

@@ -1,5 +1,8 @@
 """The state space: it holds all interned objects, and calls the model for the local steps that the kernels lack.
 
+The search runs in compiled functions (*kernels*), which cannot call the user's Python algorithm (the *model*). They
+work on *interned* objects, where equal values have the same number, in tables that `StateSpace` inherits.
+
 A *local step* is one process's reaction to a send, a packet or an internal event. Computing it takes two phases: a
 `call_*` method caches the model's result, then a `build_*` method adds the causal past. A *local state* is a model
 state with its causal past, and a *copy* is a packet as the model sees it.
@@ -10,6 +13,10 @@ state. `begin_*` and `finish_*` split a `call_*` method in two, so that worker p
 
 A send is named by the sender (`owner`), the message's `number`, and a `choice`: an index into the destination sets that
 the sender may use. `sets[choices[owner, choice]]` is that set.
+
+Two things recur. *Facts* ("message M must still reach process d") are what a model says its states and packets mean;
+they are computed only for the property Minimality (`judge_facts`). Calls under `marks_apart` are not counted in the
+report of which statements of the model have run.
 """
 
 from __future__ import annotations
@@ -99,15 +106,17 @@ class StateSpace(Storage):
         self.bounds = bounds
         self.scenario = scenario
         self.processes = bounds.processes
-        self.per_process = bounds.per_process
+        self.per_process = bounds.per_process  # the most messages that one process sends
         self.sets, self.choices = number_destination_sets(bounds, scenario)
         self.script: ScenarioMasks = build_scenario_masks(bounds, scenario, self.sets, self.choices)
         self.words = -(-self.processes * self.per_process // 64)  # in a mask with a bit for each message; rounded up
+        # The room for packets in transit in a state vector; a search may raise it.
         self.max_packets = bounds.sends * max(len(dests) for dests in self.sets) + bounds.duplicates
         # The arguments of a send must fit into the 31 bits that `call_batches.send_key` has for them.
         if bounds.restarts and self.per_process * INCARNATION_FACTOR * self.choices.size >= 2**31:
             raise UsageError("--restart: too many sends and destination sets; lower --sends-per-process")
         self._orders_by_events = self.tracks_delivery_order = False
+        """See `track_delivery_order`. The first is set if the model's own list of events gives that order."""
         faulty = any(bounds.faults)
         model_class = type(calls.model)
         self.system = SystemConfig(
@@ -129,9 +138,9 @@ class StateSpace(Storage):
             places=number_places(self.processes, self.choices.shape[1]),
             reports_recoveries=calls.recovers and calls.labels() is not None,
         )
-        self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)
-        self.caller = ParallelCaller(self)
-        self.speculative = SpeculativeCalls(self)
+        self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)  # the model's results
+        self.caller = ParallelCaller(self)  # shares the calls among worker processes
+        self.speculative = SpeculativeCalls(self)  # the calls that perhaps no run makes
         self.rules = StepRules(
             dest_bits=np.array([sum(1 << (d - 1) for d in dests) for dests in self.sets], np.uint64),
             per_process=self.per_process,
@@ -140,7 +149,7 @@ class StateSpace(Storage):
             takes_own=bounds.self_addressed == "at-send",
             error=np.zeros(2, np.int64),
         )
-        self.starts = np.zeros(0, np.int32)
+        self.starts = np.zeros(0, np.int32)  # if processes may crash: the initial model state of each
         self.protocol = ProtocolTables(
             forwards=self.model.forwards,
             partial_sends=bounds.cuts_sends,
@@ -153,7 +162,7 @@ class StateSpace(Storage):
             events=np.zeros(0, np.int64),
             delivers_stored=np.zeros(1, np.int64),
         )
-        self._survivors: dict[int, int] = {CRASHED_ID: CRASHED_ID}
+        self._survivors: dict[int, int] = {CRASHED_ID: CRASHED_ID}  # cache of `_find_survivor`
         super().__init__(self.processes, self.words)
 
     @property
@@ -177,7 +186,10 @@ class StateSpace(Storage):
         )
 
     def track_delivery_order(self) -> None:
-        """Make the order of each process's deliveries part of its state. Semantic models have it there already."""
+        """Make the order of each process's deliveries part of its state.
+
+        A *semantic* model, which declares for each message on which earlier event it depends, has it there already.
+        """
         self.tracks_delivery_order = True
         if not self.calls.model.semantic:
             self.model.no_dependency = local_steps.IN_ORDER
@@ -236,6 +248,7 @@ class StateSpace(Storage):
         call_batches.deduplicate_missing(missing, self.known_steps, self.locals)
         if self.system.checks_queued or self.system.reports_recoveries:
             self.speculative.answer_queries(missing)
+        # First make all calls of the model, which can be interrupted; then build the steps from their results.
         pair_count, sender_count, other_count = (
             int(c[0]) for c in (missing.pair_count, missing.local_count, missing.other_count)
         )
@@ -475,7 +488,10 @@ class StateSpace(Storage):
             build_fault_steps(self.kernel_tables, self.model_tables, wanted, self.starts, survivors)
 
     def settle(self, locals_: Array) -> Array:
-        """Return these local states as they are once a crash can no longer cut their last step short."""
+        """Return these local states as they are once a crash can no longer cut their last step short.
+
+        With `--partial-sends` a local state remembers the packets of its last step. Here they are forgotten.
+        """
         if not self.protocol.partial_sends or not len(locals_):
             return locals_
         distinct, places = np.unique(locals_, return_inverse=True)

@@ -1,9 +1,14 @@
 """Decides whether the histories engine applies to a problem, which closure it needs, and which reductions are sound.
 
-The engine builds no global states. It computes a *closure*: all reachable local states of single processes, and all
-packets. A model is *direct* if it has no buffers, relays or control packets. Besides symmetry and abstracted pasts
-there is one reduction for *semantic* models, in which each step chooses the earlier event that it depends on:
-alternatives that differ only in that event are merged (docs/internals/histories.md, "Semantic order").
+The engine builds no global states. It computes a *closure*: all reachable states of single processes, and all packets.
+To tell which packet can meet which state, it compares their *causal pasts*, the sends that each knows of. That is
+enough for a *direct* model, one without buffers, relays or control packets. Otherwise, and for most faults, it must
+track every step that transmits anything (`TransmissionClosure`). The other engine, the *state engine*, visits global
+states, and applies to every problem.
+
+Three reductions make a closure smaller: symmetry among processes; *light* instead of *full* pasts; and merging. Merging
+is for *semantic* models, in which each step chooses the earlier event that it depends on: alternatives that differ only
+in that event become one step (docs/internals/histories.md, "Semantic order").
 """
 
 from __future__ import annotations
@@ -56,8 +61,11 @@ def explain_hand_over(calls: ModelCalls, bounds: Bounds) -> str | None:
 
 def needs_transmissions(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> bool:
     """Return whether the problem needs `TransmissionClosure` rather than the closure by causal pasts."""
-    skips, restarts = bounds.losses and calls.channel_rule != "unordered", bounds.crashes and bounds.restarts
-    return bool(not calls.model.direct or bounds.duplicates or restarts or skips or scenario)
+    loses_from_queues, restarts = (
+        bounds.losses and calls.channel_rule != "unordered",
+        bounds.crashes and bounds.restarts,
+    )
+    return bool(not calls.model.direct or bounds.duplicates or restarts or loses_from_queues or scenario)
 
 
 def explain_no_symmetry(calls: ModelCalls, bounds: Bounds) -> str | None:
@@ -105,7 +113,10 @@ class MergingSpace(StateSpace):
 
 
 def _merge_steps(steps: Sequence[Step]) -> Sequence[Step]:
-    """Merge steps that differ only in `depends_on` into one step, whose `depends_on` is a bit mask of those events."""
+    """Merge steps that differ only in `depends_on` into one step, whose `depends_on` is a bit mask of those events.
+
+    The bit MULTI_DEPENDENCY marks it as a mask. If an event's number does not fit below that bit, nothing is merged.
+    """
     if len(steps) < 2:
         return steps
     masks: dict[object, tuple[Step, int]] = {}

@@ -1,7 +1,11 @@
-"""Finds the pairs of a local state and a packet that an ordered channel allows, and calls the model only for those.
+"""Applies the order of FIFO channels in the histories engine, so that the model is called only for possible receipts.
 
-A `fifo` channel offers a packet only if the model makes all packets *ahead* of it wait. So the receipts of those must
-be computed first.
+That engine has no global states, and so no queues. It lists `pairs`, shape (k, 2), of one process's state and a packet
+that could be in transit to it. The packets *ahead* of that packet are the earlier ones of its channel that the process
+has not received. A `fifo` channel offers a packet only if the model makes all packets ahead of it wait.
+
+Say that P has sent x, y and z to Q. The model is first offered x. Only if it refuses x is it offered y, and then z. So
+the pairs are worked off in the order of how many packets ahead the model has not been asked about.
 """
 
 from __future__ import annotations

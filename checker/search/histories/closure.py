@@ -83,25 +83,27 @@ class Closure:
         self.assume_symmetry = assume_symmetry
         self.watch = watch
         self.violations = violations.new_violation_log()
+        """The violating steps found: candidates, which a real run must still confirm."""
         self.index = new_index(space.processes)
         self.symmetry = new_symmetry(space.processes, space.bounds.sends, EVERY_ORBIT if by_symmetry else 0)
+        # For the test that the model is symmetric.
         self.checksums = symmetry.new_checksums(self.symmetry, space.processes)
         self.pairs = 0
         """The number of (local state, packet) pairs tried, without those tried only to test the model's symmetry."""
-        self.check_only_pairs = 0
+        self.check_only_pairs = 0  # those tried only for that test
         self.rounds = 0
         self.complete = False
         self.has_blocked = False
         """Whether the order of a channel has prevented a receipt."""
         self.has_unjustified_wait = False
         """Whether a packet has waited although its receiver had delivered all its causal predecessors."""
-        self.buffer = new_pair_buffer(MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE)
+        self.buffer = new_pair_buffer(MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE)  # for one batch of pairs
         self._threads = ThreadPool(2)
-        self._indexed_locals = 0
+        self._indexed_locals = 0  # this and the next two: where the next round's new entries begin
         self._indexed_packets = 1  # packet 0 and event 0 mean "none"
         self._indexed_events = 1
         self._late = 0
-        """The number of late packets among those indexed last; see `index_packets`."""
+        """How many of the packets indexed last are *late*: older local states may already know of their messages."""
         space.sends.level[0] = level
         space.initial_state()
         if monitor.active:
@@ -115,6 +117,7 @@ class Closure:
             self._run_rounds()
 
     def _run_rounds(self) -> None:
+        """Let the new local states send and the new pairs meet, until a round adds nothing."""
         while not self._must_stop():
             new = self._take_pending()
             if new.locals.is_empty and new.packets.is_empty:

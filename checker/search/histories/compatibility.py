@@ -1,9 +1,12 @@
-"""Kernels that decide whether two causal pasts can occur in one global state.
+"""Kernels (compiled functions) that decide whether two causal pasts can occur in one global state.
 
 The sends of one process in a causal past form a *chain*, from the newest back to the first. Two pasts *agree* on a
 process if one chain is a prefix of the other. `previous` links each send event to the one before it, and `numbers`
 gives its position in the chain, from 1. Event 0 means none. A *frontier* is a process (its owner) with the newest send
 that it knows of each process (`newest`).
+
+The histories engine has no global states, and uses this test to tell which process states and packets can meet. If Q
+knows that P's first message went to Q, and R knows that it went only to R, then Q and R are in different runs.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -45,8 +48,11 @@ def count_joint_sends(newest: Int32s, sent: Int32s, one: int, other: int) -> int
 def can_coexist(
     frontiers: Frontiers, previous: Int32s, numbers: Int32s, sent: Int32s, one: int, other: int, max_sends: int
 ) -> bool:
-    """Return whether two frontiers (see `tables`) can occur in one global state with at most `max_sends` sends: their
-    chains agree, and neither knows an event of the other's process that has not happened there."""
+    """Return whether two frontiers can occur in one global state with at most `max_sends` sends.
+
+    Their chains must agree, and neither may know an event of the other's process that has not happened there. `one` and
+    `other` are indices into `frontiers`, and `sent` is as in `count_joint_sends`.
+    """
     newest, first, second = frontiers.newest, frontiers.owner[one], frontiers.owner[other]
     if first == second or count_joint_sends(newest, sent, one, other) > max_sends:
         return False

@@ -1,18 +1,27 @@
-"""Confirms the violations and the label coverage of a closure by real runs, since the closure may over-approximate.
+"""Confirms by real runs what the histories engine has found, since that engine may find more than can happen.
 
-The *closure* is the set of local states and packets that the histories engine reached without building global states. A
-*candidate* is a violating step of the closure. Its *script* lists, for each process, the sends in the step's causal
-past. The explicit-state engine explores every run with exactly these sends, shortest first. If a candidate does not
-determine the length of its run, `shorten_counterexamples` then looks for a shorter run with other sends.
+The engine builds no global states. Its *closure* is the set of all packets and *local states* (one process's state with
+its causal past) that arise if each local state receives every packet that seems to fit it. That covers every run, but
+may include steps of no run. So two kinds of finding are checked with the explicit-state engine.
 
-For example, the closure says that process 3 can deliver 2.1 before 1.1. The script is "1 sends to {2, 3}, 2 sends to
-{3}". Its few runs are searched for a violation of CausalOrder, and only a run found there is reported. Each property
-has its own *bit* (Minimality has four) in the flags that mark violating steps.
+Violations (`confirm_violation`). A violating step of the closure is a *candidate*. Its *script* lists, for each
+process, the destinations of the sends in the step's causal past. Say that the closure lets process 3 deliver the first
+message of process 2 too early. The script is "1 sends to {2, 3}, 2 sends to {3}". It becomes a `Scenario`, which
+restricts a search to the few runs with exactly these sends, and only a run found there is reported.
+`shorten_counterexamples` then looks for a shorter run with other sends. Each property has its own *bit* in the masks
+that flag violating steps; the property Minimality has four.
 
-The same is done for the coverage report, which says which labelled statements of the model were executed.
-A model call leaves a coverage *mark* when a labelled statement runs, changes a variable or waits. Random runs confirm
-marks first. For each remaining mark, `confirm_labels` picks a call that left it, and explores that call's script.
-A `TransmissionClosure` keeps no such calls, so the first global states are searched instead.
+Coverage (`confirm_labels`). A *label* is a comment that names a statement of the user's model. Each call of the model
+leaves a *record* of bytes, in which a *mark* is set if a labelled statement ran, changed a variable or waited.
+`calls.marks` counts the calls with each record, and starts afresh within `marks_apart`. Random runs confirm most marks.
+For each remaining one, a call that left it is picked, and its script explored.
+
+A `TransmissionClosure` is the closure for models with control packets or faults. It calls its local states *nodes* and
+its packets *parcels*, and keeps no such calls, so marks are sought in the first global states instead.
+
+All objects are indices into the tables of `space`: `locals.past[local]` is the past of a local state,
+`pasts.newest[past, p]` the latest send of process p in that past (0: none), `sends.past[event]` the past just before a
+send, and `steps.next[step]` the local state after a step. A `copy` is a packet as the model sees it, without a past.
 """
 
 from __future__ import annotations
@@ -61,7 +70,8 @@ MAX_SHORTENING_STATES = 50_000
 
 
 def extract_script(closure: AnyClosure, bit: int, rank: int) -> SendScript:
-    """Return the sends known to the local state and packet of candidate `rank` for property bit number `bit`."""
+    """Return the script of a candidate. `bit` is the position of a property's bit, and `rank` 0 is its cheapest."""
+    # For each candidate, the log has the local state before the step, the packet received, and the state after it.
     log = closure.violations
     local, packet, after = (int(column[bit, rank]) for column in (log.local, log.packet, log.after))
     if isinstance(closure, TransmissionClosure):
@@ -71,7 +81,7 @@ def extract_script(closure: AnyClosure, bit: int, rank: int) -> SendScript:
 
 
 def extract_pair_script(space: StateSpace, local: int, packet: int) -> SendScript:
-    """Return the sends that a local state and a packet (0 or less for none) of a direct model know."""
+    """Return the sends that a local state and a packet (0 or less for none) of a `Closure` know together."""
     past, processes = int(space.locals.past[local]), range(space.processes)
     newest = (newest_known_send(space.pasts, space.sends, space.packets, past, packet, p) for p in processes)
     return tuple(_destinations_up_to(space, int(event)) for event in newest)
@@ -80,13 +90,13 @@ def extract_pair_script(space: StateSpace, local: int, packet: int) -> SendScrip
 def _extract_node_script(closure: TransmissionClosure, node: int, parcel: int) -> SendScript:
     """Like `extract_pair_script`, for a local state (`node`) and a packet (`parcel`) of a `TransmissionClosure`."""
     space, net = closure.space, closure.net
-    chains = []
+    script = []
     for process in range(space.processes):
         # The state just after the newest known transmission of the process knows its sends up to there.
         event = int(newest_known(net, int(net.nodes.knowledge[node]), parcel, process))
         past = space.locals.past[space.steps.next[net.events.step[event]]]
-        chains.append(_destinations_up_to(space, int(space.pasts.newest[past, process])) if event else ())
-    return tuple(chains)
+        script.append(_destinations_up_to(space, int(space.pasts.newest[past, process])) if event else ())
+    return tuple(script)
 
 
 def _destinations_up_to(space: StateSpace, event: int) -> tuple[frozenset[int], ...]:
@@ -102,12 +112,16 @@ def _destinations_up_to(space: StateSpace, event: int) -> tuple[frozenset[int], 
 class Confirmation:
     """The confirming run for one property bit, or None, and the number of scripts explored."""
 
-    witness: Counterexample | None
+    witness: Counterexample | None  # None if no real run was found
     searched: int
 
 
 def confirm_violation(closure: AnyClosure, bit: int, item: Property, watch: LimitMonitor) -> Confirmation:
-    """Explore the candidates' scripts, cheapest first. Among candidates of equal cost, the shortest run wins."""
+    """Look for a real run that violates the `bit` of the property `item`; `watch` may stop that.
+
+    The candidates are tried in the order of their *cost*, the number of events in their causal pasts, which estimates
+    the length of their runs. Among candidates of equal cost, the shortest run wins.
+    """
     # `bit` is a mask with one bit set, and the log of violations is indexed by the position of that bit.
     position, violations, scenario = bit.bit_length() - 1, closure.violations, closure.space.scenario
     searched: set[SendScript] = set()
@@ -144,6 +158,7 @@ def shorten_counterexamples(
     # a needless delay shows only when its state is expanded, one level later than a wrong step
     longest = max(len(witness.schedule) + (1 if bit == NEEDLESS_DELAY else 0) for bit, witness in found.items())
     levels = search.levels()
+    # Search all runs, level by level, as long as a violation would be shorter than a known one.
     while not search.is_decided and search.depth + 1 < longest and next(levels, None) is not None:
         if search.states > max_states or watch.is_interrupted():
             break
@@ -199,7 +214,10 @@ def _script_to_scenario(script: SendScript, whole: Scenario | None) -> Scenario 
 
 
 def confirm_labels(closure: AnyClosure, watch: LimitMonitor) -> tuple[tuple[LabelCount, ...], list[str]]:
-    """Return the closure's label counts without unconfirmed marks, and the labels that had such marks."""
+    """Return the counts of the closure's labels without the marks that no real run was found to leave.
+
+    The second item names the labels whose counts have changed by that.
+    """
     calls = closure.space.calls
     closure_marks = dict(calls.marks)
     apparent_marks = mark_indices(closure_marks)
@@ -264,7 +282,7 @@ def _explore_marking_scripts(closure: Closure, marks: set[int], watch: LimitMoni
 
 
 def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Iterator[tuple[int, int]]:
-    """Repeat the closure's calls, and yield those that leave a wanted mark.
+    """Repeat the closure's calls of the model, and yield those that leave a mark which is still `wanted()`.
 
     A receipt is given as (local state, packet), and a send as (local state after it, 0).
     """
@@ -274,7 +292,7 @@ def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Ite
     # Receipts: the cache has each call once, for a model state and a copy. Any pair that has these can be an example.
     keys = space.receive_cache.keys
     for key in keys[keys != 0].tolist():
-        state, copy = (key >> 32) - 1, key & 0xFFFFFFFF  # see `pair_key`
+        state, copy = (key >> 32) - 1, key & 0xFFFFFFFF  # undoes `pair_key`
         with space.calls.marks_apart():
             space.run_model_receive(state, copy)
             marks = mark_indices(space.calls.marks)
@@ -288,6 +306,7 @@ def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Ite
             step = int(space.send_steps.items[space.locals.sends[local] + choice]) if dests >= 0 else -1
             if step < 0:
                 continue
+            # The model numbers its messages from 1 again after a restart; `earlier` counts those before it.
             number = int(space.locals.sent[local] - space.locals.earlier[local]) + 1
             with space.calls.marks_apart():
                 space.run_model_send(int(space.locals.model[local]), process, number, choice)

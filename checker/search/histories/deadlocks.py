@@ -1,4 +1,4 @@
-"""Kernels with which the histories engine decides Delivery: they search for ways in which a message stays undelivered.
+"""Compiled functions with which the histories engine searches for ways in which a message stays undelivered.
 
 They work on the tables `net` of all reachable nodes and parcels (`transmission_tables`). A *transmission* is a step
 that sends packets. A *node* (`net.nodes`) is a local state with the transmissions that it knows of, and a *parcel* is a
@@ -13,6 +13,8 @@ node for each other process. It backtracks when two chosen nodes cannot coexist,
 
 The candidates come from two kinds of linked list (see `tables`). `frontiers.coexisting[f]` is the first *cell* of the
 frontiers that can coexist with f. `frontiers.locals[f]` and `nodes.rest` link the nodes of f, as their numbers + 1.
+
+`known_steps` caches the model's receipts. On a FIFO_DELIVERY channel only the oldest packet can be received.
 """
 
 # mypy: disable-error-code="no-any-return"

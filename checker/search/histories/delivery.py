@@ -1,7 +1,15 @@
 """Decides the liveness property Delivery from a closure, by sufficient conditions (docs/internals/histories.md).
 
-Delivery says that every message is eventually delivered. The *closure* holds all reachable local states and packets,
-but no global states. The verdict is "holds" with its reason, or else "incomplete"; it is never "violated".
+Delivery says that every message is eventually delivered. The *closure* holds all reachable states of single processes
+and all packets, but no global states, so it cannot show a run that is stuck. The verdict is therefore "holds" with its
+reason, or else "incomplete"; it is never "violated". There are two arguments:
+
+- Among the undelivered messages of a stuck run, one has no undelivered causal predecessor. So Delivery holds if every
+  message arrives, and none is ever held back *needlessly*, that is, although its predecessors are delivered.
+- If all runs end, it holds if no combination of process states is stuck with an undelivered message (`deadlocks`).
+
+A `Closure` is for models without buffers or control packets, and needs only the first. A `TransmissionClosure` is for
+the rest; its tables `net` call a process state with its history a *node*.
 """
 
 from __future__ import annotations
@@ -49,8 +57,11 @@ def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
     space, system = closure.space, closure.space.system
     if system.channel == FIFO_DELIVERY and system.duplicates:
         return _undecided_result("a duplicate may block its channel")
+    # `met` counts the violating steps, by the position of a property's bit.
     waits_needlessly = bool(closure.violations.met[NEEDLESS_DELAY.bit_length() - 1])
     may_idle = has_idle_cycle(space.locals, space.steps, np.zeros(int(space.locals.size[0]), np.uint8))
+    # A packet may stay behind another in its queue. With `passes_on`, a send has left out a destination, for a relay to
+    # serve.
     may_be_blocked = system.channel == FIFO_DELIVERY or (system.queued and may_idle)
     may_not_arrive = closure.net.passes_on[0] or may_be_blocked or system.restarts
     may_stay_held = may_stay_buffered(space.pasts, space.sends, space.held, space.locals, space.steps)
@@ -59,6 +70,8 @@ def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
     if may_idle:
         return _undecided_result("a process may take internal steps for ever")
     try:
+        # The search needs to know of all pairs of nodes whether they can coexist, also of those that exchange no
+        # packet.
         return _check_by_deadlock_search(closure.link_all_frontiers())
     except (Aborted, MemoryError):
         closure.watch.reason = closure.watch.reason or OUT_OF_MEMORY

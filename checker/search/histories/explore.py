@@ -7,6 +7,10 @@ occurs in a run. *Light* pasts, which keep fewer details, are cheaper than *full
 So a closure without a violation shows that the property holds within the bound, but a violation in it is only reported
 once a real run shows it (`confirmation`). If none does, the check starts again with full pasts. `explore_histories` is
 the entry point. It uses a `Closure`, or a `TransmissionClosure` if causal pasts do not tell which packets can arrive.
+
+A *local state* is one process's state with its causal past. A *label* is a comment that names a statement of the model;
+the result counts how often each ran, except in calls under `marks_apart`. The property Minimality says that states and
+packets hold exactly the *facts* ("message M must still reach process d") that causal order needs.
 """
 
 from __future__ import annotations
@@ -134,11 +138,12 @@ class HistoriesCheck:
 
     def __post_init__(self) -> None:
         self.unreduced_states: int | None = None
+        """Under symmetry reduction: how many local states the closure stands for."""
         self.bits = assign_bits(self.properties)
-        self.level = FULL
+        self.level = FULL  # the abstraction level of the latest closure's pasts
         self.is_exact = False
         self.closure: AnyClosure
-        self.confirmed: dict[int, Confirmation] = {}
+        self.confirmed: dict[int, Confirmation] = {}  # for each bit that the closure violates
         self.failure: ModelError | PropertyError | None = None
 
     def try_level(self, level: int) -> bool:
@@ -182,6 +187,7 @@ class HistoriesCheck:
             self.watch.reason = self.watch.reason or OUT_OF_MEMORY
 
     def _compute_closure(self, by_transmissions: bool) -> None:
+        """Compute `closure` from scratch. An error of the model or of a property is kept in `failure`."""
         self.failure = None
         judge_facts = "Minimality" in self.properties and self.level == FULL
         # where causal pasts suffice, a loss or a crash only removes steps

@@ -1,13 +1,20 @@
-"""Kernels that index local states and packets, so that `pairing` need not try every packet on every local state.
+"""Kernels (compiled functions) that index local states and packets, so that not every pair of them must be tried.
+
+The histories engine builds no global states. It offers each *local state*, one process's state with its causal past,
+all packets that could be in transit to it in the same run. `pairing` finds those through this index.
 
 A *frontier* is a process with the newest send that it knows of each process. Two frontiers are *partners* if they can
 coexist in one global state. If Q knows that P's first message went to Q, and R knows that it went only to R, they
 belong to different runs, and Q is never offered what R sends from there. Each frontier lists its local states, the
-packets sent from it, and its partners (`coexisting`). The lists are linked through `cells`; see `tables`.
+packets sent from it, and its partners (`coexisting`). Each send *event* lists the frontiers that know it (`told`). The
+lists of frontiers are linked through `cells`, and 0 ends a list.
 
 `numbers[e]` is the position of event e among those of its process, and `sent[e]` counts the sends up to it. They differ
 only where other steps transmit too (`transmission_pairing`). Partners know at most `max_sends` sends together. Sends
 that abstracted pasts cannot tell apart share one *representative* (`known_as`).
+
+A local state that knows as many sends as the bound allows is SATURATED, and needs no frontier. Symmetry reduction keeps
+only some of those, and a few more to test the model's symmetry (CHECK_ONLY).
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -1,7 +1,12 @@
 """Kernels that list each compatible (local state, packet) pair once, in time proportional to the number of pairs.
 
-A pair is *compatible* if both can occur in one run. A *frontier* is a process with the newest send that it knows of
-each process. *Light* pasts replace similar sends by one *representative*. `tables` describes the arrays.
+The histories engine builds no global states. It calls the model for each pair of a *local state* (one process's state
+with its causal past) and a packet that are *compatible*: both can occur in one run. A *frontier* is a process with the
+newest send that it knows of each process. *Light* pasts replace similar sends by one *representative*.
+
+Objects are indices into tables of arrays, and `index` threads linked lists through them: a field such as
+`events.packets[event]` is the first item, a `rest_*` field gives the next, and 0 ends the list. `events.previous` leads
+to the sender's earlier sends, and `events.alike` lists the sends that a representative stands for.
 
 Suppose that P has sent m to Q and R. A local state of R can meet the packet of m in two ways:
 - It *knows* of m, say from a later message of Q, and has not delivered it. The packet is then found through the send

@@ -14,6 +14,11 @@ symmetric model adds the same terms to each, so the sums are equal. Swap and rot
 
 Each kind of hash starts from a small constant of its own, so that different things do not get equal hashes. Terms are
 added up where their order must not matter, since a permutation changes that order.
+
+A *local state* is one process's state with its causal past. `newest[p]` is the latest send *event* of process p that it
+knows (0: none), and `known_as[event]` the event that stands for it where pasts merge similar sends. In
+`entries.frontier`, a reduced local state is SATURATED if it is kept, CHECK_ONLY if it serves only the test, and else
+DROPPED.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -1,5 +1,8 @@
 """The tables (structs of arrays) of the histories engine: an index of local states and packets by frontier.
 
+That engine builds no global states. It pairs each *local state*, one process's state with its causal past, with the
+packets that it could receive in some run, and this index finds them fast.
+
 A *frontier* is a process (the owner) with the newest send that it knows of each process. Frontiers alone decide whether
 two local states can coexist. A local state that knows as many sends as the bound allows can receive only messages that
 it knows of, so its frontier is not indexed.
@@ -53,9 +56,9 @@ class Frontiers(NamedTuple):
     """Frontiers that allow another send. Entry 0 means none; entries 1 to n are those of the initial states."""
 
     owner: Int32s  # process index 0..n-1
-    newest: Int32s  # (n): as in `Pasts`
+    newest: Int32s  # (n): the newest send event that it knows of each process; 0 for none
     total: Int32s  # number of messages that it knows
-    locals: Int32s  # its local states
+    locals: Int32s  # linked list of its local states
     sent: Int32s  # (n): the packets to each process that were sent by local states with this frontier
     coexisting: Int32s  # linked list of the frontiers of other processes that can coexist
     length: Int32s  # length of that list

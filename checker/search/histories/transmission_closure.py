@@ -10,6 +10,9 @@ causal past, so a past does not show whether it was sent or received. This closu
 
 For example, Q acknowledges two messages of P with equal packets. These are one packet of the model, but two parcels, so
 a node of P can tell that it has received one and still awaits the other. `run` has the main loop.
+
+A *local state* is one process's model state with its causal past. `space` stores these and calls the model, `monitor`
+evaluates properties in Python, and `watch` enforces the limits.
 """
 
 from __future__ import annotations
@@ -47,7 +50,10 @@ ENDLESS_REASON = Stopped(
 
 
 class TransmissionClosure:
-    """Computes the closure with full pasts, in rounds: index the new objects, let new nodes act, try new pairs."""
+    """Computes the closure in rounds: index the new objects, let new nodes act, and try new pairs.
+
+    `pairs` counts the (node, parcel) pairs tried. `complete` is set when a round adds nothing.
+    """
 
     def __init__(self, space: StateSpace, monitor: PropertyMonitor, watch: LimitMonitor) -> None:
         """Start on an empty `space`."""
@@ -55,9 +61,9 @@ class TransmissionClosure:
         self.monitor = monitor
         self.watch = watch
         self.complete = False
-        self._was_linked = False
-        self.buffer = new_pair_buffer(BATCH_SIZE)
-        self.starts: list[int] = space.initial_state()[: space.processes].tolist()
+        self._was_linked = False  # whether `link_all_frontiers` had to compute the closure again
+        self.buffer = new_pair_buffer(BATCH_SIZE)  # for one batch of pairs
+        self.starts: list[int] = space.initial_state()[: space.processes].tolist()  # the initial local states
         if monitor.active:
             monitor.check_new_objects()
         self._restart(space.bounds.sends - 1)
@@ -68,10 +74,10 @@ class TransmissionClosure:
         As long as only sends transmit, this is one less than the bound, since every unknown packet adds a send.
         """
         self.max_sends = max_sends
-        self.violations = new_violation_log()
+        self.violations = new_violation_log()  # violating steps, which a real run must still confirm
         self.net = new_transmission_tables(self.space.system)
         self.pairs = self.rounds = 0
-        self._indexed = {"events": 1, "nodes": 0, "parcels": 1}
+        self._indexed = {"events": 1, "nodes": 0, "parcels": 1}  # where the next round's new entries begin
         for process, state in enumerate(self.starts):
             # Entry `process` is the next free one: with its owner set, it is the empty knowledge of that process.
             self.net.knowledge.owner[process] = process

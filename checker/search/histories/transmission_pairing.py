@@ -1,8 +1,10 @@
 """Kernels that index nodes and parcels by frontier, and list once each pair of them that can meet in a run.
 
-A *transmission* is a step that sends packets. A *node* (`net.nodes`) is a local state with the transmissions that it
-knows of, and a *parcel* is a packet with its transmission. A *frontier* is a process with the newest transmission that
-it knows of each process. `cells` store linked lists; `transmission_tables` describes the tables `net`.
+The histories engine builds no global states: it offers each state of a process the packets that could reach it there.
+A *transmission* (`event`) is a step that sends packets. A *node* is one process's state with its *knowledge*, the
+transmissions that it knows of and the packets that it has received. A *parcel* is a packet with its transmission. A
+*frontier* is a process with the newest transmission that it knows of each process. All are indices into the tables
+`net`. `cells` and the fields `rest*` form linked lists, which end in 0.
 
 A node of Q can meet a parcel of P in two ways. Either it has heard of the parcel's transmission and not yet received
 the parcel (`pair_with_known`). Or it has not heard of it, and its frontier can coexist with the one that P had just

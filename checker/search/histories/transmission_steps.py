@@ -10,6 +10,10 @@ all transmissions that P knew (`learn_receipt`). Its answer is a new transmissio
 
 To *intern* a value is to look it up in its table's hash index and add it if it is new, so equal values get equal
 numbers. `known` is the number of a knowledge, and `event` that of a transmission.
+
+That engine builds no global states. A *local state* is one process's model state with its causal past, and a *local
+step* (`step`) its cached reaction to an event, in `space.steps`; `alternative` links the model's other possible
+reactions, and `flags` has a bit for each property that the step violates.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -32,7 +32,7 @@ DUPLICATE, LOSS, CRASH, RESTART = (1 << (COUNT_BITS * kind) for kind in range(4)
 class Knowledge(NamedTuple):
     """The transmissions, received parcels and own faults that a process knows of."""
 
-    owner: Int32s
+    owner: Int32s  # the process
     newest: Int32s  # (n): newest transmission of each process, 0 for none
     received: Int32s  # the parcels received or known to be lost, as a list in the table `received`
     faults: Int64s  # its crashes and restarts, and the duplicates and losses among its parcels
@@ -69,9 +69,9 @@ class Nodes(NamedTuple):
     of one frontier.
     """
 
-    state: Int32s  # in `LocalStates`
+    state: Int32s  # its local state: the model's state with its causal past
     knowledge: Int32s
-    frontier: Int32s
+    frontier: Int32s  # in the table `frontiers`; 0 until it is indexed
     origin: Int32s
     received: Int32s
     rest: Int32s
@@ -85,7 +85,7 @@ class Parcels(NamedTuple):
 
     packet: Int32s
     transmission: Int32s
-    to: Int32s
+    to: Int32s  # the receiver
     rest_sent: Int32s  # the next of the same frontier and destination
     size: Int64s
 
@@ -98,8 +98,8 @@ class TransmissionTables(NamedTuple):
     nodes: Nodes
     parcels: Parcels
     received: HeldLists  # the lists to which `Knowledge.received` points; their items are parcels
-    frontiers: Frontiers
-    cells: Cells
+    frontiers: Frontiers  # each with its nodes, its parcels, and the frontiers that can occur in the same run
+    cells: Cells  # the cells of the linked lists of frontiers
     endless: Int64s  # flag: a process repeats a transmitting step in one run, more than `most_repeats` times
     passes_on: Int64s  # flag: a send transmits nothing to one of its destinations, so the message must be relayed
     has_others: Int64s  # flag: a step other than a send transmits a packet

@@ -4,10 +4,14 @@ The histories engine keeps no runs, so a violating step is only a *candidate*, f
 run. A step's `flags` have one *bit* for each property that it violates. The step that first led to a local state (its
 *origin*) is recorded in the same pass, because it helps `index` to find the states that can coexist with that one.
 
-Each violation has a *cost*, and the cheapest ones are stored for each property bit. With full pasts the cost is the
+Each violation has a *cost*, and the cheapest ones are stored for each property bit. With FULL pasts the cost is the
 number of sends and deliveries in the causal past. That is the length of the shortest run to the violation, unless the
-model has internal events or a sender takes its own copy within the send. With abstracted pasts the cost is the number
-of sends. A packet *waits* if the model cannot receive it yet. `explicit.tables` describes the arrays.
+model has internal events or a sender takes its own copy within the send. With abstracted (*light*) pasts, which do not
+know the deliveries of other processes, the cost is the number of sends.
+
+All objects are indices into the tables of `space`. A *local state* is one process's model state with its causal past. A
+step leads to the local state `next`, and `alternative` links the model's other reactions to the same event. A negative
+step means that there is none: a packet WAITS, and WAITS_NEEDLESSLY if causal order would allow its delivery.
 """
 
 # mypy: disable-error-code="no-any-return"

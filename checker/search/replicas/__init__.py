@@ -1,8 +1,12 @@
-"""Model checking of replicas. `strategies` has the three ways to check them.
+"""Model checking of *replicas*: instances of a replication (CRDT) library, which run as external programs.
 
-Exhaustive search: `updates` for replicas that broadcast updates, `sync` for sync protocols, and `growth` for the order
-of the bounds. Random search: `sampling` draws `plans`, has `players` play them and `run_monitor` check them, and calls
-`shrinking`. `confirmation` repeats each finding in a new process, and `outcome` has the result.
+`strategies` has the three ways to check them: exhaustively, at random, or both.
+
+- Exhaustive search: `updates` is for replicas that broadcast an update at each operation, and `sync` for those with a
+  protocol of their own. `growth` tries the bounds from the smallest on, and `findings` keeps the shortest violations.
+- Random search: `sampling` draws runs (`plans`), has `players` execute them and `run_monitor` check them, and gives
+  each failure to `shrinking`.
+- For both, `confirmation` repeats each violation in a new process, and `outcome` builds the result.
 """
 
 from .outcome import ReplicaOutcome, build_replica_series, check_replicas

@@ -1,4 +1,15 @@
-"""Executes a finding again in a new process, and explains it. Only runs that fail there too are reported."""
+"""Executes a violating run of replicas again in a new process, and explains it. Only what fails again is reported.
+
+A *replica* is an instance of a replication (CRDT) library, run as an external program, and its *view* is what its user
+sees. The searches reuse processes and cache replies, so a violation (`Finding`) could come from state that leaked
+between runs. `confirm_finding` rules that out, and writes a sentence such as "replicas 1 and 2 have the same updates,
+but ...".
+
+A `History` is the inputs that one replica has had: `me` is the replica, `reply` its answer to the last input, and
+`parent` the history before that. The built-in properties are NO_FAILURE (no replica crashes), CONVERGENCE (replicas
+with the same updates have the same view) and STABLE_RELOAD (saving and loading keeps the view). Any other is a user's
+*invariant*.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +25,7 @@ from precede.checker.replicas.problem import ReplicaProblem
 from .findings import Finding
 
 MAX_SHOWN_VIEW = 600
+"""The most characters of a view in an explanation."""
 
 
 def confirm_finding(problem: ReplicaProblem, name: str, finding: Finding) -> Trace | None:
@@ -58,6 +70,7 @@ def _explain(problem: ReplicaProblem, name: str, finding: Finding, ends: list[Hi
 
 
 def _explain_invariant(problem: ReplicaProblem, name: str, finding: Finding, ends: list[History]) -> Violation | None:
+    """Like `_explain`, for a user's invariant: of all views, of a view and its operations, of a view, or of a step."""
     last, views = ends[-1], tuple(end.reply.view for end in ends)
     invariant = next(one for one in problem.invariants if one.name == name)
     shown = excerpt(", ".join(views), MAX_SHOWN_VIEW)
@@ -71,6 +84,7 @@ def _explain_invariant(problem: ReplicaProblem, name: str, finding: Finding, end
         return None if holds else Violation(name, explanation)
     if invariant.holds_after(last):
         return None
+    # A function with one parameter is about the view alone; any other is about the step that led to it.
     if len(invariant.roles) == 1 or last.parent is None:
         return Violation(name, on_view)
     difference = _describe_last_step(last) or f"the view stays {shown}"

@@ -1,4 +1,13 @@
-"""The shortest violations that a search of replicas has found so far, and the bound that they put on the rest of it."""
+"""What a search of replicas has found so far: the shortest violations, and counts of what was really checked.
+
+A *replica* is an instance of a replication (CRDT) library, and its *view* is what its user sees. A run is a sequence of
+`Move`s: operations, receipts of updates, and faults. The searches report each violation to `Findings`, which keeps the
+shortest for each property; longer runs then need not be explored. The counts let the result say "incomplete" instead of
+"holds" if, say, no two views were ever compared. A *refusal* is an error that the replica has declared as expected; a
+replica that has refused an input is not compared any more.
+
+The file also has the accounting of faults, which both exhaustive searches share.
+"""
 
 from __future__ import annotations
 
@@ -11,16 +20,17 @@ from precede.checker.replicas.invariants import NO_FAILURE, ReplicaStep
 from precede.checker.support.progress import counted, join_with_and
 
 UNBOUNDED = 10**6
+"""A number of steps that no run reaches."""
 Item = TypeVar("Item")
 
 
 class Faults(NamedTuple):
     """Numbers of faults: those that a run has used, or those that the bound still allows."""
 
-    reloads: int = 0
-    duplicates: int = 0
+    reloads: int = 0  # a replica saves its state and loads it again
+    duplicates: int = 0  # this and the next: of packets
     losses: int = 0
-    jumps: int = 0
+    jumps: int = 0  # a replica's clock jumps ahead
 
     def plus(self, other: Faults) -> Faults:
         """Return the sum for each kind."""
@@ -67,7 +77,7 @@ class Findings:
 
     def __init__(self, properties: Sequence[str]) -> None:
         self._properties = properties
-        self.best: dict[str, Finding] = {}
+        self.best: dict[str, Finding] = {}  # by the name of the property
         self.limit = UNBOUNDED
         self.comparisons = 0
         """How often replicas with at least one update were compared."""
@@ -77,9 +87,10 @@ class Findings:
         """How often a view was compared before and after a reload."""
         self.operations: set[str] = set()
         """The operations that were possible in some run."""
-        self.has_changed_view = False
+        self.has_changed_view = False  # whether any operation has done so
         self.unsent: set[str] = set()
-        """The operations that changed a view in some run, and sent no update, where no snapshot or batch could."""
+        """The operations that changed a view but sent no update, if no other operation can pass that change
+        on later."""
         self.compared: set[tuple[str, ...]] = set()
         """The sorted names of the operations behind each set of views that were compared."""
         self.refused: set[tuple[str, ...]] = set()
@@ -100,7 +111,10 @@ class Findings:
         build_moves: Callable[[], Sequence[Move]],
         operations: tuple[ReplicaStep, ...] = (),
     ) -> None:
-        """Keep a violation of `steps` steps, if it is the shortest of its property."""
+        """Keep a violation of the property `name` in `steps` steps, if it is the shortest so far.
+
+        `build_moves` returns its run, and is called only then. `replicas` and `operations` are as in `Finding`.
+        """
         if steps < min(self.limit, self.length(name)):
             self.best[name] = Finding(build_moves(), replicas, operations)
             lengths = map(self.length, [NO_FAILURE] if NO_FAILURE in self.best else self._properties)

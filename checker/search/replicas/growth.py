@@ -1,9 +1,13 @@
-"""Searches the bounds from the smallest on, so that a search which is stopped has completed all that was cheap.
+"""Searches replicas within growing bounds, so that a search which is stopped has completed all that was cheap.
 
-A *stage* is an exhaustive search with some number of replicas and operations. For each number of replicas, the stages
-have 1, 2, ... operations and share one cache of replies. With broadcast updates the stages take turns by their
-operations. The size of a sync protocol cannot be foreseen: one operation of three replicas may take for ever where five
-of two take seconds. So there each stage gets a budget of states, and is tried again when the budgets have grown.
+A *replica* is an instance of a replication (CRDT) library, run as an external program. A *stage* is an exhaustive
+search (an `Exploration`) with some number of replicas (`processes`) and of operations (`sends`). For each number of
+replicas, the stages have 1, 2, ... operations and share one cache of the program's replies.
+
+If each operation broadcasts an update, the stages take turns by their operations: 2 and 3 replicas with one operation,
+then with two, and so on. Replicas may instead have a *sync protocol*, in which any step can send packets. Its size
+cannot be foreseen: one operation of three replicas may take for ever where five of two take seconds. So there each
+stage gets a budget of states, and is tried again when the budgets have grown.
 """
 
 from __future__ import annotations
@@ -27,6 +31,7 @@ from ..deepening import HOPELESS_FACTOR
 from .outcome import Exploration, explore
 
 FIRST_BUDGET, BUDGET_FACTOR = 1000, 8
+"""The first budget of states for a sync protocol, and the factor by which an exhausted one grows."""
 SHORTEST_BUDGET = 8000
 """After a small stage of a sync protocol has a violation: the states for finding a shortest one in the last."""
 
@@ -71,6 +76,8 @@ def grow_bounds(
 
 
 class _Grower:
+    """Chooses and runs one stage after another. `caches` has the program's replies for each number of replicas."""
+
     def __init__(
         self,
         problem: ReplicaProblem,
@@ -80,29 +87,32 @@ class _Grower:
     ) -> None:
         self._problem, self._limits, self._caches, self._on_progress = problem, limits, caches, on_progress
         self._growth = Growth()
-        self._end = search_time() + (limits.seconds or inf)
+        self._end = search_time() + (limits.seconds or inf)  # when the time is up
 
     def grow(self) -> Growth:
+        """Run stages, the cheapest first, until the full bound is done, one has a violation, or a limit is reached."""
         bounds, growth = self._problem.bounds, self._growth
-        most = min(bounds.sends, bounds.writers * bounds.per_process)
-        following = dict.fromkeys(sorted(self._caches), 1)  # for each number of replicas: the operations to try next
-        budgets = dict.fromkeys(following, FIRST_BUDGET if self._problem.interface.sync else inf)
-        while following and (bounds.processes in following or growth.is_out_of_reach):
-            processes = min(following, key=lambda n: (budgets[n], following[n], n))
-            sends, budget = following[processes], budgets[processes] if len(following) > 1 else inf
-            is_last = sends == most and bounds.sends != MAX_SENDS  # that stands for --sends auto
+        max_sends = min(bounds.sends, bounds.writers * bounds.per_process)
+        next_sends = dict.fromkeys(sorted(self._caches), 1)  # for each number of replicas: the operations to try next
+        budgets = dict.fromkeys(next_sends, FIRST_BUDGET if self._problem.interface.sync else inf)
+        while next_sends and (bounds.processes in next_sends or growth.is_out_of_reach):
+            processes = min(next_sends, key=lambda n: (budgets[n], next_sends[n], n))
+            sends, budget = next_sends[processes], budgets[processes] if len(next_sends) > 1 else inf
+            is_last = sends == max_sends and bounds.sends != MAX_SENDS  # that stands for --sends auto
             stage = self._search(processes, bounds.sends if is_last else sends, budget)
             if stage.findings.best:
                 self._search_full_bound(stage)
                 break
+            # The stage has finished, has used up its budget and will be tried again, or has met one of the user's
+            # limits.
             if stage.stopped is None:
                 growth.finished.append(stage)
-                following[processes] += 1
-                if sends == most:
-                    del following[processes]
+                next_sends[processes] += 1
+                if sends == max_sends:
+                    del next_sends[processes]
                 elif self._predict_next(processes) > HOPELESS_FACTOR * (self._end - search_time()) > 0:
                     growth.is_out_of_reach = True
-                    del following[processes]
+                    del next_sends[processes]
             elif stage.stopped.reason is StopReason.STATE_LIMIT and budget < (self._limits.states or inf):
                 budgets[processes] *= BUDGET_FACTOR
             else:
@@ -112,11 +122,12 @@ class _Grower:
                     or processes == bounds.processes
                 ):
                     break
-                del following[processes]
+                del next_sends[processes]
         return growth
 
     def _predict_next(self, processes: int) -> float:
         """Predict the seconds of the next stage with so many replicas: it grows as the last one did."""
+        # By their numbers of operations. `answered` counts the inputs that the program has answered.
         stages = {one.size[1]: one for one in self._growth.finished if one.problem.bounds.processes == processes}
         if len(stages) < 2:
             return 0.0

@@ -5,6 +5,10 @@ A *replica* is an instance of a replication library, run as an external program.
 that it has had, with its reply to the last. They report *findings*: the shortest violating run of each property.
 
 Each finding is executed again in a new process before it is reported, in case the program is not deterministic.
+
+A replica's *view* is what its user sees, and the main property is that replicas with the same updates have the same
+view. A *refusal* is an error that the replica has declared as expected. `explore` searches, and `build_outcome` turns
+what it has seen into verdicts; a property that no run has put to the test (`Evidence`) is "incomplete".
 """
 
 from __future__ import annotations
@@ -93,9 +97,9 @@ class Exploration:
     problem: ReplicaProblem
     findings: Findings
     stopped: Stopped | None
-    states: int
-    answered: int
-    receipts: int
+    states: int  # the states that it has visited
+    answered: int  # the distinct histories that the program has answered
+    receipts: int  # those of them that end in the receipt of a packet
     seconds: float
 
     @property

@@ -1,10 +1,14 @@
-"""Plans of random runs, and the generator that draws them by swarm testing (Groce et al., ISSTA 2012).
+"""Plans of random runs of replicas, and the generator that draws them by swarm testing (Groce et al., ISSTA 2012).
 
-A *plan* is fixed before any replica has answered, so that a program can play it for one input. A step that turns out to
-be impossible is left out, as is the receipt of an update that was not sent. So any part of a plan is a plan too.
+A *replica* is an instance of a replication (CRDT) library. It makes *operations*, such as "insert", and usually
+broadcasts an *update* for each; or it has a *sync protocol*, in which any step may send packets. A *plan* lists the
+steps of a run, such as "1 inserts a, 2 deletes, 2 receives the update of the insertion". It is fixed before any replica
+has answered, so that a program can play it all at once. A step that turns out to be impossible is left out, as is the
+receipt of an update that was not sent. So any part of a plan is a plan too.
 
-Each plan uses a random subset of the *features*: the operations, and reloads, jumps of clocks, reordering, duplicates,
-losses and unusual values. A bug that needs a few features in quick succession is rare in runs that mix them all.
+Each plan uses a random subset of the *features*: the operations, and reloads (saving and loading), jumps of clocks,
+reordering, duplicates, losses and unusual values. A bug that needs a few features in quick succession is rare in runs
+that mix them all. `Swarm.draw` picks the features, and `_PlanWriter` the steps.
 """
 
 from __future__ import annotations
@@ -20,7 +24,7 @@ from precede.checker.programs.protocol import JUMP_NAMES
 from precede.checker.replicas.problem import ReplicaProblem
 from precede.checker.replicas.protocol import name_value
 
-# No name of an operation has a space.
+# The features that are no operations. Each has a space in it, which no name of an operation has.
 RELOAD, JUMP, REORDERING = "a reload", "a jump of a clock", "updates out of causal order"
 DUPLICATE, LOSS, VALUES = "a duplicate", "a loss", "an unusual value"
 SUFFIXES = ("x", "xyz", "é", "\N{GRINNING FACE}", "x" * 300)
@@ -28,22 +32,26 @@ SUFFIXES = ("x", "xyz", "é", "\N{GRINNING FACE}", "x" * 300)
 UNRESTRICTED_EVERY = 8
 """One in so many plans avoids nothing, since a bug of another kind may need all the features of a known one."""
 CHOICES_PER_OPERATION = 5
+"""A *choice* is a random number by which an operation picks, say, a position in a list."""
 MAX_CHOICE = 60
 """A choice is taken modulo the number of alternatives. Most small numbers divide this one."""
 
 
 class Step(NamedTuple):
-    """One step of a plan. `kind` is that of a `Move`, or "drain": deliver the packets of a sync protocol until none is
-    left. `label` identifies an operation; in other steps it names the operation whose update is meant, or in a sync
-    protocol selects among the packets that the channels offer to the replica."""
+    """One step of a plan.
+
+    `kind` is "operation", "reload", "receive", "duplicate", "lose", or "drain": deliver the packets of a sync protocol
+    until none is left. `label` identifies an operation. In other steps it names the operation whose update is meant, or
+    in a sync protocol selects among the packets that the channels offer to the replica.
+    """
 
     kind: str
-    replica: int
+    replica: int  # from 1
     label: int = 0
-    name: str = ""
+    name: str = ""  # this and the next two: of an operation
     value: str = ""
     choices: tuple[int, ...] = ()
-    jump: int = 0
+    jump: int = 0  # milliseconds by which the replica's clock jumps before the step
 
 
 class Plan(NamedTuple):
@@ -63,8 +71,9 @@ class Network:
 
     def __init__(self, processes: int, channel: str) -> None:
         self._channel = channel
+        # For each replica: the updates that it has sent, received or lost.
         self._taken = dict.fromkeys(range(1, processes + 1), 0)
-        self._own = dict(self._taken)
+        self._own = dict(self._taken)  # for each replica: the updates that it has sent
         self._after: dict[int, int] = {}
         """For each label: the updates that must be taken first. All these sets are bit masks of labels."""
         self.waiting: dict[int, list[int]] = {me: [] for me in self._taken}
@@ -144,6 +153,7 @@ class Swarm:
         self._groups = [group for group in groups if group]
         self.grouped = frozenset(name for group in self._groups for name in group)
         """The operations that work on one kind of data. The other features apply to all data."""
+        # The operations that are in no group.
         self._general = [name for name in bounds.operations if name not in self.grouped]
         shares = {
             RELOAD: 0.4 if bounds.reloads else 0,
@@ -155,8 +165,8 @@ class Swarm:
         }
         self._shares = {feature: share for feature, share in shares.items() if share}
         """For each feature that is no operation: the share of the plans that use it."""
-        self._avoided: list[frozenset[str]] = []
-        self._causes: Counter[frozenset[str]] = Counter()
+        self._avoided: list[frozenset[str]] = []  # the features of each known violation
+        self._causes: Counter[frozenset[str]] = Counter()  # how many of those share each set of features outside groups
 
     def avoid(self, features: frozenset[str]) -> None:
         """Draw few more plans that have all these features."""
@@ -208,6 +218,7 @@ class _PlanWriter:
         channel = random.choice((bounds.channel, bounds.channel, "fifo")) if REORDERING in features else "causal"
         self._network = Network(self._processes, channel)
         limits = {RELOAD: bounds.reloads, JUMP: bounds.jumps, DUPLICATE: bounds.duplicates, LOSS: bounds.losses}
+        # The faults still allowed.
         self._spare = {feature: limit if feature in features else 0 for feature, limit in limits.items()}
         self._rates = {
             RELOAD: random.choice((0.1, 0.3)),
@@ -222,15 +233,17 @@ class _PlanWriter:
         self._usual_share = random.choice((0, 0.5, 0.8, 0.95))
         self._habits: dict[str, tuple[int, ...]] | None = {} if random.random() < 0.3 else None
         self._steps: list[Step] = []
-        self._received: list[Step] = []
+        self._received: list[Step] = []  # the receipts so far, one of which a duplicate repeats
 
     def write(self) -> Plan:
+        """Return the plan: operations with random receipts between them, and at the end the delivery of all
+        the rest."""
         random, bounds = self._random, self._bounds
         writers = list(range(1, random.choice((1, 2, 2, self._processes, self._processes)) + 1))[: bounds.writers]
         length = random.randint(min(4, bounds.sends), bounds.sends) if self._names else 0
         receipt_rate, catch_up_rate = random.choice((0, 0.3, 0.6)), random.choice((0.05, 0.2, 0.4))
         made, me = Counter[int](), random.choice(writers)
-        stay_rate = random.choice((0.2, 0.5, 0.8))
+        stay_rate = random.choice((0.2, 0.5, 0.8))  # the probability that the same replica makes the next operation
         for label, name in enumerate(islice(self._draw_names(), length)):
             me = me if random.random() < stay_rate else random.choice(writers)
             if made[me] < bounds.per_process:

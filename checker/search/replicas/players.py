@@ -1,6 +1,10 @@
-"""Plays plans on the user's replicas, and reports what each step showed.
+"""Executes the plans of a random search on the user's replicas, and reports what each step showed.
 
-`BatchPlayer` hands a whole plan to precede's runner, which plays all replicas in one process and answers with one line:
+A *replica* is an instance of a replication (CRDT) library, run as an external program, and its *view* is what its user
+sees. A *plan* lists steps, such as operations and receipts of their updates, some of which may turn out impossible.
+
+`BatchPlayer` hands a whole plan to the *runner*, precede's script around the user's class. That plays all replicas in
+one process and answers with one line:
 
     > {"type":"run","processes":2,"steps":[[1,{"type":"operation",...},0],[2,{"type":"receive","from":1,"step":0},0]]}
     < {"outcomes":[[0,false,null],[0,false,null],[1,true,null],[1,false,null]]}
@@ -10,7 +14,7 @@ each `init` and each step: [number of the view, whether it sent an update, refus
 "error" belongs to the first step without an outcome.
 
 `StepPlayer` uses the ordinary protocol, with one process for each replica. It is slower, but serves every program, sync
-protocols, and invariants, which need the views themselves.
+protocols (in which any step may send packets), and invariants, which need the views themselves.
 """
 
 from __future__ import annotations
@@ -45,12 +49,12 @@ class Played(NamedTuple):
     """
 
     step: Step
-    move: Move
+    move: Move  # the step as a trace records it
     view: int | str | None = None
-    sent: bool = False
-    refused: str | None = None
-    error: str | None = None
-    history: History | None = None
+    sent: bool = False  # whether it broadcast an update
+    refused: str | None = None  # an error that the replica has declared as expected
+    error: str | None = None  # any other error
+    history: History | None = None  # the replica's inputs so far
     is_quiescent: bool = False
 
 
@@ -65,8 +69,8 @@ class _Senders:
     """Turns steps of a plan into moves, which name an update by its sender and the number of that operation."""
 
     def __init__(self) -> None:
-        self._counts: Counter[int] = Counter()
-        self._origins: dict[int, tuple[int, int]] = {}
+        self._counts: Counter[int] = Counter()  # the operations of each replica
+        self._origins: dict[int, tuple[int, int]] = {}  # by label: the sender of an update, and its number there
 
     def convert(self, step: Step) -> Move | None:
         """Return the move for a step; None if it takes an update that was not sent."""
@@ -131,6 +135,7 @@ class StepPlayer:
                 continue
             if step.kind == "receive":
                 receipts[step.replica, step.label] -= 1
+                # If the plan receives this update again later, a duplicate must stay in transit.
                 if receipts[step.replica, step.label]:
                     execution.apply(move._replace(kind="duplicate"))
             if played := _apply(execution, step, move):
@@ -154,6 +159,7 @@ class StepPlayer:
                 yield played
 
     def _drain(self, execution: Execution, processes: int) -> Iterator[Played]:
+        """Deliver packets until none is left, or until so many are delivered that the protocol seems endless."""
         packets = execution.list_packets()
         for _ in range(MAX_RECEIPTS_PER_CHANNEL * (processes * (processes - 1) + len(packets))):
             if packets and (played := _apply(execution, Step("receive", packets[0].replica), packets[0])):
@@ -191,7 +197,7 @@ class BatchPlayer:
     def __init__(self, problem: ReplicaProblem) -> None:
         self._problem, self._fallback = problem, StepPlayer(problem)
         self._children: list[ChildProcess] = []
-        self._steps = self._failures = 0
+        self._steps = self._failures = 0  # since the processes were started
 
     def close(self) -> None:
         """Terminate the processes; the next plan starts new ones."""

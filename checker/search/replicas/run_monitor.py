@@ -1,4 +1,17 @@
-"""Checks the properties along one run that a player has reported."""
+"""Checks the properties along one random run of replicas, step by step.
+
+A *replica* is an instance of a replication (CRDT) library, and its *view* is what its user sees. A player has executed
+the run, and reports the view after each step (`Played`). `find_failure` returns the first violation of:
+
+- NO_FAILURE: no replica raises an error, other than a *refusal* that it has declared;
+- STABLE_RELOAD: saving and loading does not change a view;
+- CONVERGENCE: replicas with the same updates have the same view;
+- the user's invariants.
+
+Views can be compared only if no update waits for a missing one. So `Knowledge` tracks the updates that a replica `has`,
+and the `past` on which they depend, as bit masks; the set is *causally complete* if the two are equal. In a *sync
+protocol* the contents of packets are unknown, so views are compared only when nothing is in transit.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +32,8 @@ class Failure(NamedTuple):
 
     name: str
     plan: Plan
-    finding: Finding
-    error: str | None
+    finding: Finding  # the run, and the replicas at which the violation shows
+    error: str | None  # what the replica raised, if anything
 
 
 class _Violation(NamedTuple):
@@ -46,11 +59,11 @@ class _Monitor:
 
     def __init__(self, problem: ReplicaProblem, run: Run, counts: Findings) -> None:
         self._problem, self._counts, self._is_sync = problem, counts, problem.interface.sync
-        self._views = dict(enumerate(run.views, 1))
+        self._views = dict(enumerate(run.views, 1))  # by replica, like `_knowledge`
         self._knowledge = dict.fromkeys(self._views, Knowledge())
         self._contents: dict[int, Content] = {}
         self._operations: dict[int, ReplicaStep] = {}
-        """Both by the label of the operation."""
+        """By the label of an operation: the updates that its packet carries, and the operation as invariants see it."""
         self._refusing: set[int] = set()
         """The replicas that have refused an input."""
 
@@ -59,6 +72,7 @@ class _Monitor:
         me = played.step.replica
         if played.error is not None:
             return _Violation(NO_FAILURE, (me,))
+        # A loss or a duplication changes no view, but a loss may leave nothing in transit.
         if played.view is None:
             return self._compare(me, played) if self._is_sync else None
         changes_view, self._views[me] = played.view != self._views[me], played.view
@@ -74,6 +88,7 @@ class _Monitor:
         return self._check_invariants(played) or self._compare(me, played)
 
     def _learn(self, played: Played, changes_view: bool) -> None:
+        """Update the knowledge of the replica that has taken this step, and count what the step shows."""
         step, me = played.step, played.step.replica
         if step.kind == "operation":
             self._counts.operations.add(step.name)

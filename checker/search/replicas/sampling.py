@@ -1,7 +1,13 @@
 """The random search of replicas: plays long random runs, and shrinks each failure to a confirmed counterexample.
 
-A library often has several bugs, and the easiest would hide the others. So the search goes on after a violation, mostly
-with runs that lack one of the features that it needs (`plans`), until nothing new has come for a while.
+A *replica* is an instance of a replication (CRDT) library, run as an external program. `Sampler.run` repeats four
+stages: a `Swarm` draws *plans* (the steps of a run), a player executes them, `find_failure` checks the properties, and
+a failing run is shrunk and then repeated in a new process.
+
+A library often has several bugs, and the easiest would hide the others. So the search goes on after a violation, until
+nothing new has come for a while. It then prefers runs that lack one of the violation's *features*: the operations and
+the kinds of fault that its run uses. A *group* is a set of operations on one kind of data, such as text; features that
+belong to no group are *general*.
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
-"""Shrinks a failing random run: in operations, steps, replicas, values, choices and jumps of clocks.
+"""Shrinks a failing random run of the replicas of a CRDT library, so that a user can see the bug in a few steps.
 
-Each pass proposes changed plans. One that fails in the same way and is smaller (`_measure`) replaces the current one.
-The passes repeat until none succeeds, so the result is minimal only with respect to these changes.
+The run is a `Plan`. Its steps are operations, each with a `label`, a `value` and some `choices` (numbers that pick,
+say, a position in a list); receipts, which name an operation's update by that label; and faults. A step may also `jump`
+its replica's clock. Any part of a plan can be played too.
+
+Each *pass* is a generator that proposes changed plans: with fewer operations, steps or replicas, or simpler values,
+choices and jumps. One that fails in the same way and is smaller (`_measure`) replaces `best` at once, so a pass reads
+`best` anew after each `yield`. The passes repeat until none succeeds, so the result is minimal only with respect to
+these changes.
 """
 
 from __future__ import annotations
@@ -20,7 +26,9 @@ from .run_monitor import Failure, find_failure
 MAX_OPERATIONS_FOR_PAIRS = 12
 """Up to this many operations, each pair of them is tried for removal."""
 MAX_TRIED_CHOICE = 4
+"""A choice is replaced by each smaller number up to this one."""
 _DATA = re.compile(r"""[{\[].*[}\]]|[{\[].*|"[^"]*"|'[^']*'|(?<![:\d])(?<!line )\d+""")
+"""What varies between occurrences of one error: text in brackets or quotes, and numbers other than line numbers."""
 
 
 def classify(name: str, error: str | None) -> str:
@@ -43,15 +51,17 @@ class Shrinker:
 
     def shrink(self) -> Failure:
         """Return the smallest failure found."""
+        # The passes that remove much come first, since the others try many plans on a long run.
         self._repeat(self._remove_features, self._remove_operations, self._remove_steps)
         self._repeat(
             self._remove_operations, self._reorder_receipts, self._remove_steps, self._remove_replicas,
             self._simplify_steps, self._remove_pairs, self._change_writers, self._replace_operations,
         )  # fmt: skip
-        self._try(self._replain_values())
+        self._try(self._rename_values())
         return self.best
 
     def _repeat(self, *passes: Callable[[], Iterable[Plan]]) -> None:
+        """Try all proposals of these passes, again and again until none is an improvement."""
         before = None
         while before is not self.best:
             before = self.best
@@ -114,6 +124,7 @@ class Shrinker:
         return [step for step in self.best.plan.steps if step.kind == "operation"]
 
     def _remove_features(self) -> Iterator[Plan]:
+        """Propose plans without all jumps, all choices, all unusual values, or all operations of one name."""
         yield self._change(lambda step: step._replace(jump=0))
         yield self._change(lambda step: step._replace(choices=()))
         yield self._change(lambda step: step._replace(value=step.name and plain_value(step.label)))
@@ -151,6 +162,7 @@ class Shrinker:
     def _remove_replicas(self) -> Iterator[Plan]:
         """Propose plans without one replica, whose operations are dropped or go to another."""
         count = self.best.plan.processes
+        # `heir` takes over the operations of the replica `gone`; 0 drops them.
         for gone, heir in [*((me, 0) for me in range(count, 0, -1)), *permutations(range(1, count + 1), 2)]:
             plan = self.best.plan
             if plan.processes == count > 2:
@@ -160,12 +172,14 @@ class Shrinker:
                 yield Plan(count - 1, tuple(step._replace(replica=numbers[step.replica]) for step in kept))
 
     def _change_writers(self) -> Iterator[Plan]:
+        """Propose plans in which another replica makes one operation."""
         for index, step in enumerate(self.best.plan.steps):
             for me in range(1, self.best.plan.processes + 1):
                 if step.kind == "operation" and me != step.replica and step in self.best.plan.steps[index : index + 1]:
                     yield self._replace(index, step._replace(replica=me))
 
     def _simplify_steps(self) -> Iterator[Plan]:
+        """Propose simpler versions of each step, and start again with that step after each success."""
         for index in range(len(self.best.plan.steps)):
             before = None
             while before is not self.best and index < len(self.best.plan.steps):
@@ -183,7 +197,7 @@ class Shrinker:
                 if step in self.best.plan.steps:
                     yield self._replace(self.best.plan.steps.index(step), step._replace(name=name))
 
-    def _replain_values(self) -> Plan:
+    def _rename_values(self) -> Plan:
         """Return the best plan with the values a, b, c, ... in this order. They keep their suffixes."""
         names = {step.label: plain_value(number) for number, step in enumerate(self._list_operations())}
 
@@ -206,6 +220,7 @@ def _list_chunks(length: int) -> Iterator[tuple[int, int]]:
 
 
 def _list_simpler_steps(step: Step) -> Iterator[Step]:
+    """Yield a step with a shorter jump, a plainer value, fewer choices, or one smaller choice."""
     yield from (step._replace(jump=jump) for jump in (0, *JUMP_NAMES) if jump < step.jump)
     if step.kind != "operation":
         return

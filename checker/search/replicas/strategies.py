@@ -1,4 +1,13 @@
-"""The three ways to check replicas: all runs up to a bound, random runs, and `--sends auto`, which does both."""
+"""The three ways to check replicas: all runs up to a bound, random runs, and `--sends auto`, which does both.
+
+A *replica* is an instance of a replication (CRDT) library, run as an external program. The three `check_*` functions
+are what `precede check` calls for such a program. They run the searches of other modules, and word the result.
+
+The exhaustive search (`grow_bounds`) works through *stages* with more and more replicas and operations. Its `Growth`
+says which stages were finished, which is the `largest`, and which was `stopped` or had a `violation`. The random search
+(`Sampler`) plays long runs, and goes on after a violation to find others. It tells violations apart by their
+*features*: the operations and kinds of fault that their runs use. `show` gets a line of progress.
+"""
 
 from __future__ import annotations
 
@@ -54,11 +63,13 @@ def check_within_limits(
 ) -> ReplicaOutcome:
     """Complete the bounds that are cheap, and spend the rest of the limits on random runs.
 
-    Without a violation, the verdict is that of the largest completed bound. Raises ProgramError or PropertyError.
+    `exhaustive` and `sampled` are the same problem, with the bounds for each search. Without a violation, the verdict
+    is that of the largest completed bound. Raises ProgramError or PropertyError.
     """
     if limits.seconds is None and limits.states is None:
         limits = replace(limits, seconds=AUTO_SECONDS)
     memory = limits.memory_bytes or current_memory() + int(AUTO_MEMORY_SHARE * free_memory())
+    # The exhaustive search, in its share of the time.
     share = replace(limits, seconds=limits.seconds and limits.seconds * EXHAUSTIVE_SHARE, memory_bytes=memory)
     with LimitMonitor(share, None) as first:
         growth = grow_bounds(exhaustive, share, partial(_show_stage, show))
@@ -71,12 +82,14 @@ def check_within_limits(
     if reason_of(outcome.result.stopped) is StopReason.TIME_LIMIT:  # that limit is not the one which the user gave
         ending = Stopped("the time for the exhaustive search ran out", StopReason.TIME_LIMIT)
         outcome = _with_result(outcome, stopped=ending)
+    # The random search. It is told of a known violation, so that it looks for different ones.
     sampler = Sampler(sampled, options)
     if growth.violation and outcome.trace and outcome.trace.violation:
         name = outcome.trace.violation.property
         sampler.add_known(Counterexample(name, outcome.trace, _list_features(growth.violation, name)))
     second = first if is_interrupt(first.reason) else _sample(sampler, replace(limits, spent=first.seconds), show)
     seconds = first.seconds  # it goes on counting
+    # If it has found something new, its result is reported; otherwise it only adds a note.
     if [one.trace for one in sampler.counterexamples] not in ([], [outcome.trace]):
         largest = growth.largest and build_outcome(growth.largest).result
         found = _report_sample(sampler, second.reason, seconds)
@@ -109,6 +122,7 @@ def _report_growth(problem: ReplicaProblem, growth: Growth) -> ReplicaOutcome:
             return outcome
         note = "the violation was found within a smaller bound than was asked for; the verdicts are for that bound"
         return _with_result(outcome, notes=(*outcome.result.notes, note))
+    # A stage's `size` begins with its numbers of replicas and of operations.
     if growth.largest and growth.largest.size[:2] == full:
         outcome = build_outcome(growth.largest)
         if (small := growth.only_with_fewer) is None:
@@ -116,6 +130,7 @@ def _report_growth(problem: ReplicaProblem, growth: Growth) -> ReplicaOutcome:
         count, names = small.problem.bounds.processes, ", ".join(small.findings.best)
         warning = f"with only {count} replicas there is a violation of {names}; --processes {count} shows it"
         return _with_result(outcome, caveats=(warning,))
+    # A limit has stopped the search: the result is incomplete, and names what was completed.
     assert growth.stopped is not None
     outcome = build_outcome(growth.stopped)
     if growth.largest is None:
@@ -170,6 +185,7 @@ def _note_unconfirmed(sampler: Sampler) -> list[str]:
 def _list_features(stage: Exploration, name: str) -> frozenset[str]:
     """Return the features of the counterexample that an exhaustive search has found for a property."""
     finding = stage.findings.best[name]
+    # `list_features` takes a plan, which numbers all operations in one sequence, so convert the moves to one.
     labels: dict[tuple[int, object], int] = {}  # by the sender and the number of its operation
     steps = []
     for move in finding.moves:

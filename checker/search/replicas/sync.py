@@ -1,4 +1,9 @@
-"""Explores a sync protocol, in which any step may send packets: a breadth-first search of global states.
+"""Explores replicas with a *sync protocol*, in which any step may send packets: a breadth-first search of global
+states.
+
+A *replica* is an instance of a replication (CRDT) library, and its *view* is what its user sees. It may *refuse* an
+input with an error that it has declared; its view is then not compared any more. `SyncSearch.run` reports the shortest
+violations to `findings`.
 
 A replica is an external program, so its state is known only as its *history*: the inputs that it has had, with its
 reply to the last. An input is one `line` of the protocol: an operation, a packet, or the order to reload its stored
@@ -30,6 +35,7 @@ from precede.checker.support.stop_reason import Stopped
 from .findings import FAULT_OF_MOVE, ONE_JUMP, Faults, Findings, list_jumps, replace_item
 
 BATCH_STATES = 4000
+"""The inputs of this many states go to the program at once."""
 MAX_RECEIPTS_PER_CHANNEL = 25
 """A protocol that is not silent after this many receipts, for each operation and channel, is taken to talk for ever."""
 
@@ -43,7 +49,7 @@ class State(NamedTuple):
     """A global state. `channels[n * (sender - 1) + receiver - 1]` is a channel. The other tuples are by replica."""
 
     histories: tuple[History, ...]
-    operations: tuple[int, ...]
+    operations: tuple[int, ...]  # how many each has made
     channels: tuple[Channel, ...]
     pasts: tuple[Counts, ...]
     spare: Faults  # the faults that the bound still allows
@@ -64,7 +70,7 @@ class SyncSearch:
     def __init__(self, problem: ReplicaProblem, findings: Findings, monitor: LimitMonitor) -> None:
         self._problem, self._findings, self._monitor = problem, findings, monitor
         self._bounds, self._replicas, self._n = problem.bounds, problem.replicas, problem.bounds.processes
-        self._parents: dict[State, tuple[State, Move] | None] = {}
+        self._parents: dict[State, tuple[State, Move] | None] = {}  # how each state was first reached
         self._representatives: dict[tuple[int, str, str], History] = {}
         """For a replica, a reported state and a view: the first history that had them."""
         self._outcomes: dict[History, tuple[History, list[tuple[int, bytes]]]] = {}
@@ -92,6 +98,7 @@ class SyncSearch:
         if not findings.best and self._talks_for_ever(start):
             self._stop_endless_protocol()
             return
+        # Only runs shorter than `findings.limit` can still improve on the violations that are known.
         level, depth = [start], 1
         while level and depth < findings.limit:
             if depth > self._max_steps * (bounds.sends + bounds.reloads + bounds.duplicates):
@@ -260,6 +267,7 @@ class SyncSearch:
                 self._findings.add(invariant.name, depth, (history.me,), moves.copy, tuple(steps))
 
     def _check_state(self, state: State, depth: int) -> None:
+        """Check the properties of a new state. Views are compared only if it is *settled*: no packets, no refusals."""
         views = tuple([history.reply.view for history in state.histories])
         is_settled = not any(state.channels) and not any(history.has_refused for history in state.histories)
         if not any(state.channels):

@@ -1,5 +1,8 @@
 """Explores replicas whose operations broadcast updates, without enumerating interleavings.
 
+A *replica* is an instance of a replication (CRDT) library, and its *view* is what its user sees. `UpdateSearch.run`
+reports the shortest violations to `findings`. Convergence says that replicas with the same updates have the same view.
+
 A receipt sends nothing, so it matters to other replicas only if an operation follows it. Every reachable state is thus
 a *cut*, in which each replica has just made its last operation, followed by an *extension* of each replica: receipts,
 reloads and faults. The extensions of different replicas are independent, so their numbers add and do not multiply.
@@ -10,6 +13,10 @@ same updates. The next cuts come from one extension of one replica, followed by 
 
 A replica is an external program, so its state is known only as its *history*: the inputs that it has had, with its
 reply to the last. Sets of updates and of packets are bit masks, with one bit for each operation of the run.
+
+A replica's `Knowledge` has the updates that it `has`, the `past` on which they depend, and the packets that it has
+`taken`. Its updates are *causally complete* if `has` equals `past`. Only then is its view compared, and only if it has
+not *refused* an input with an error that it has declared.
 """
 
 from __future__ import annotations
@@ -39,7 +46,7 @@ class Packet(NamedTuple):
 
     sender: int
     number: int
-    bit: int
+    bit: int  # the bit of its operation
     carries: int
     past: int
     after: int
@@ -56,8 +63,8 @@ class Extension(NamedTuple):
     input: int | None
     moves: tuple[Move, ...]
     steps: int
-    knowledge: Knowledge
-    faults: Faults
+    knowledge: Knowledge  # after these steps
+    faults: Faults  # those that they use
 
 
 class Cut(NamedTuple):
@@ -72,7 +79,7 @@ class Cut(NamedTuple):
     histories: tuple[History, ...]
     knowledge: tuple[Knowledge, ...]
     operations: tuple[int, ...]
-    packets: tuple[tuple[Packet, bytes], ...]
+    packets: tuple[tuple[Packet, bytes], ...]  # all that were broadcast, each with the input line that delivers it
     spare: Faults
 
 
@@ -192,6 +199,7 @@ class UpdateSearch:
         return []
 
     def _build_branch(self, cut: Cut, me: int) -> _Branch:
+        """Return what the replica `me` can do after a cut. The new histories are not answered yet."""
         bounds, limit = self._bounds, self._findings.limit
         max_steps = UNBOUNDED if limit == UNBOUNDED else limit - 1 - cut.steps
         foreign = [(packet, line) for packet, line in cut.packets if packet.sender != me]
@@ -230,6 +238,7 @@ class UpdateSearch:
         return bool(runs)
 
     def _check(self, cut: Cut, branches: list[_Branch]) -> None:
+        """Check all properties on the states that consist of this cut and extensions from its `branches`."""
         if self._problem.convergence or any(one.sees_operations for one in self._problem.invariants):
             groups = self._group_by_updates(cut, branches)
             if self._problem.convergence:
@@ -327,6 +336,7 @@ class UpdateSearch:
         self._findings.add(name, steps, replicas, partial(_linearise, cut, *extensions))
 
     def _list_successors(self, cut: Cut, branches: list[_Branch]) -> Iterator[Cut]:
+        """Yield the next cuts: one replica takes one of its extensions, and then makes an operation."""
         for index, branch in enumerate(branches):
             me, number = index + 1, cut.operations[index]
             for extension, move, history in branch.operations:

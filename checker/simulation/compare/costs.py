@@ -1,6 +1,12 @@
 """Measure the costs (bytes, packets, latency, memory) of one simulated run, defined alike for all algorithms.
 
-`MeasuredSimulation` runs a Python model. `run_kernel` runs its compiled version, and gives the same measurements.
+`precede study compare` runs each algorithm on the same `Schedule`, which fixes all sends and arrivals. A *copy* is a
+message on its way to one destination; those of message m are `schedule.first[m]` to `first[m + 1] - 1`. A *signal* is
+any further packet, such as an acknowledgement. Bytes count only the control information that the algorithm adds.
+
+There are two ways to get `RunMeasurements`, with the same results. `MeasuredSimulation` runs a Python model.
+`run_kernel` runs its compiled version (*kernel*), which some built-in algorithms have: RST, KS, Jang, GK and SA, named
+after their authors. `compute_metrics` then condenses the measurements of the messages after the warm-up.
 """
 
 from __future__ import annotations
@@ -119,10 +125,10 @@ class MeasuredSimulation(Simulation):
         order = "semantic" if model.semantic else "causal"
         super().__init__(model, schedule, order if len(schedule.sent) <= MAX_CHECKED_MESSAGES else "none", channel)
         self.memory_samples, self.on_progress = memory_samples[::-1], on_progress
-        self.left_at = np.full(len(schedule.dest), -1.0)
-        self.memory: list[float] = []
-        self.measuring_seconds = 0.0
-        self.has_estimated = False
+        self.left_at = np.full(len(schedule.dest), -1.0)  # for each copy: when it left its sender; -1: not yet
+        self.memory: list[float] = []  # the mean bytes per process at each sample
+        self.measuring_seconds = 0.0  # the CPU time of sampling, which is no cost of the algorithm
+        self.has_estimated = False  # whether the model has left the size of some packet to an estimate
 
     def run_and_measure(self) -> RunMeasurements:
         """Run the schedule and return the measurements."""
@@ -185,7 +191,8 @@ PAUSE_EVENTS = 2000
 
 
 def has_kernel(loaded: LoadedModel, channel: str) -> bool:
-    """Return whether a kernel implements this model with its readings and parameters."""
+    """Return whether a kernel implements this model with its parameters and *readings* (variants of
+    ambiguous steps)."""
     if not loaded.built_in or loaded.name not in KERNEL_BY_MODEL:
         return False
     if any(loaded.readings[id] != field.default for id, (field, _) in loaded.model.readings().items()):
@@ -228,7 +235,10 @@ def run_kernel(
 
 
 def _count_state_numbers(lists: Any, p: int, n: int) -> int:
-    """Count the numbers in KS's or Jang's state at process `p`: its id, clock, vector, and entries with their ids."""
+    """Count the numbers in KS's or Jang's state at process `p`: its id, clock, vector, and entries with their ids.
+
+    `lists` is the kernel's `EntryLists`. An entry is a sender, a message number, and a bit set `D` of destinations.
+    """
     buffer = lists.current[p]
     entries = int(lists.size[buffer, p])
     return 2 + n + 2 * entries + int.from_bytes(lists.D[buffer, p, :entries].tobytes()).bit_count()

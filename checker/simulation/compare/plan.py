@@ -1,5 +1,10 @@
 """Load the models of a comparison, then plan and execute its runs (every model under every workload).
 
+This is the work behind `precede study compare`. A `Workload` gives the processes, the rate of sends, the network delays
+and a seed. Its *load* is unicast, multicast or broadcast, and its length is counted in *copies*: messages to one
+destination. A `Task` is one simulation, by the Python model or by its faster compiled version (*kernel*), and yields
+one row of metrics. A *reading* is a variant of an ambiguous step of an algorithm.
+
 Finished runs of built-in models are cached in a folder. Progress reports include an estimate of the time left.
 """
 
@@ -92,8 +97,10 @@ class RunSize(NamedTuple):
 
 def estimate_seconds(size: RunSize, known: dict[RunSize, float]) -> float:
     """Scale the duration of the most similar finished run, assuming time proportional to copies times processes."""
-    twin = min(known, key=lambda k: (k.model != size.model, abs(k.processes - size.processes), k.delay != size.delay))
-    return known[twin] * size.copies * size.processes / (twin.copies * twin.processes)
+    nearest = min(
+        known, key=lambda k: (k.model != size.model, abs(k.processes - size.processes), k.delay != size.delay)
+    )
+    return known[nearest] * size.copies * size.processes / (nearest.copies * nearest.processes)
 
 
 def format_duration(seconds: float) -> str:
@@ -109,9 +116,9 @@ class ProgressEstimator:
     def __init__(
         self, sizes: Sequence[RunSize], on_text: Callable[[str], None], clock: Callable[[], float] = time.monotonic
     ) -> None:
-        self.sizes, self.later = iter(sizes), Counter(sizes)
+        self.sizes, self.later = iter(sizes), Counter(sizes)  # `later` counts the runs that have not begun
         self.on_text, self.clock = on_text, clock
-        self.known: dict[RunSize, float] = {}
+        self.known: dict[RunSize, float] = {}  # the seconds of finished runs
         self.last_report = -REFRESH_SECONDS
 
     def begin(self, count: str, what: str) -> None:
@@ -169,6 +176,7 @@ def with_run_length(load: Workload, warmup: int | None, measured: int | None) ->
     The default warm-up is 30 copies plus those of 15 mean delays. By default, 3,000 copies are measured in total, but
     at least 20 per process, and at least those of 5 mean delays.
     """
+    # The copies that a process receives in one mean interval between sends, and in one mean delay.
     per_interval = {"unicast": 1, "multicast": load.processes / 2, "broadcast": load.processes - 1}[load.load]
     per_delay = per_interval * load.delay / load.interval
     return replace(

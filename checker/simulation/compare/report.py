@@ -1,4 +1,9 @@
-"""Plan and run a comparison of models under load, and report it as a table, a figure and JSON."""
+"""Plan and run a comparison of models under load, and report it as a table, a figure and JSON.
+
+`LoadComparison` is the result of `precede study compare`. Its constructor validates the options and lists the
+simulations (`plan`), `run` executes them, and the other methods present their means over seeds (`summary`). A *load*
+says whether messages are unicasts, multicasts or broadcasts.
+"""
 
 from __future__ import annotations
 
@@ -35,10 +40,14 @@ def prepare_folder(folder: Path) -> None:
 
 
 class LoadComparison(JobResult):
-    """Each model with each number of processes, mean delay in seconds, and seed. Call `run` first.
+    """The simulations of each model in `names`, with each number of processes, mean delay and seed. Call `run` first.
 
-    `workload` has the other fields of `Workload`; None selects a default. `header` is added to each packet, in bytes.
-    `verbose` adds columns to `lines`. Raises UsageError, SpecificationError or ConfigurationError.
+    `sizes` are the numbers of processes, and `delays` the mean network delays in seconds. `header` is added to each
+    packet, in bytes. `engine` is "auto" to use compiled algorithms where they exist. `verbose` adds columns to `lines`.
+    `warmup` and `measured` count the messages that each process receives before and during the measurement. `workload`
+    has the other fields of `Workload`. None selects a default.
+
+    Raises UsageError, SpecificationError or ConfigurationError.
     """
 
     trace = None
@@ -61,7 +70,7 @@ class LoadComparison(JobResult):
         self.columns = list(summary.COLUMNS) if verbose else summary.MAIN_COLUMNS
         self.tasks = plan.plan_tasks(models, loads, seeds, engine)
         self.caption = summary.format_caption(loads[0], seeds, header, models.values())
-        self.rows: list[Row] = []
+        self.rows: list[Row] = []  # the metrics of each finished simulation
 
     def run(self, folder: Path, on_text: Callable[[str], None]) -> None:
         """Simulate the runs that `folder` does not cache. Ctrl-C keeps the finished runs, if there are any."""
@@ -70,9 +79,10 @@ class LoadComparison(JobResult):
                 self.rows.append(row)  # one by one, so that the rows so far survive Ctrl-C
         if not self.rows:
             raise KeyboardInterrupt
-        self.points = summary.aggregate_points(self.rows, self.names, self.header)
+        self.points = summary.aggregate_points(self.rows, self.names, self.header)  # the means over seeds
         self.unchecked = summary.find_unchecked_models(self.rows, self.workload["dependence"])
-        self.missing = len(self.tasks) - len(self.rows)
+        """A line for each model whose runs had no delivery that could have been too early."""
+        self.missing = len(self.tasks) - len(self.rows)  # the simulations that Ctrl-C has prevented
         if self.missing:
             done = f"{len(self.rows)} of {len(self.tasks)} runs"
             self.caption.append(f"incomplete: stopped after {done}, so some means have fewer seeds.")

@@ -1,4 +1,9 @@
-"""Summarise a comparison: the means over its seeds as a table and as CSV, with a caption and warnings."""
+"""Summarise a comparison: the means over its seeds as a table and as CSV, with a caption and warnings.
+
+The input is one `Row` for each simulation of `precede study compare`: a dict with the model, the workload, the metrics
+of `COLUMNS`, and counts of wrong deliveries. A *copy* is a message to one destination. A run is `cut_off` if the model
+sent packets without end, and its `growth` is the factor by which its costs rose from its first half to its second.
+"""
 
 from __future__ import annotations
 
@@ -97,6 +102,7 @@ def _describe_models(models: Collection[LoadedModel]) -> Iterator[str]:
     """Yield what a reader must know to compare these models fairly."""
     if {"ks", "jang"} <= {loaded.name for loaded in models}:
         yield SENDER_BYTES_NOTE
+    # CY-1 and CY-2 name ambiguous steps of the algorithm Cykas, and the letter says how each is read.
     if any(loaded.readings.get("CY-1") == "b" for loaded in models):
         yield "In cykas+CY-1c+CY-2c only senders wait, as the authors describe it; in the default, receivers wait too."
 

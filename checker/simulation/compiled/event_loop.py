@@ -1,11 +1,16 @@
 """The compiled discrete-event loop: handle sends and arrivals in time order, and deliver as early as allowed.
 
-A *packet* is a copy or a signal. If a packet arrives at j before an earlier message from k, the algorithm names k as
-its *blocker*. The packet is buffered, and is tested again only after j accepts a packet from k. Its wait is *false*
-(needless) once all that must precede it is delivered.
+It simulates one algorithm for causal order on a `Schedule`, which fixes when each message is sent and when each *copy*
+(a message to one destination) arrives. The copies of message m are `schedule.first[m]` to `first[m + 1] - 1`. An
+algorithm may also send *signals*, control messages whose delays are drawn here. A *packet* is a copy or a signal.
 
-Kernels cannot allocate, so a message in transit borrows a *slot*: a row of the arrays of control information. `state`
-is the algorithm's (see `kernel_interface`), `m` is a message, `i` a sender and `j` a receiver.
+If a packet arrives at j before an earlier message from k, the algorithm names k as its *blocker*. The packet is
+buffered, and is tested again only after j accepts a packet from k. `truth` tracks the real order beside the algorithm:
+a wait is *false* (needless) once all that must precede the packet is delivered.
+
+Kernels (compiled functions) cannot allocate, so a message in transit borrows a *slot*: a row of the arrays in which the
+algorithm keeps what it attaches to messages. `state` is the algorithm's, and `send`, `blocker`, `deliver` and the like
+call its functions (`kernel_interface`). `m` is a message, `i` a sender and `j` a receiver.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -56,19 +61,19 @@ UNITS, BYTES = range(2)
 
 
 class RunOutput(NamedTuple):
-    """The arrays that a run fills. `outcome.Outcome` describes those without a comment."""
+    """The arrays that a run fills. The first six have an entry for each copy."""
 
-    delivered: Floats
-    buffered: Bools
-    free_since: Floats
-    units: Int32s
-    bytes: Int32s
-    digest: Words
-    order: Int64s
-    parts: Int64s
+    delivered: Floats  # the time of its delivery; -1: never
+    buffered: Bools  # whether it had to wait
+    free_since: Floats  # when its wait became false; -1: never
+    units: Int32s  # the size of its control information, in the unit of the algorithm's paper
+    bytes: Int32s  # the same in bytes
+    digest: Words  # a hash of its control information; empty unless wanted, like `order`
+    order: Int64s  # the copies in the order of their delivery
+    parts: Int64s  # see `SIZE_COMPONENTS`
     signal_ends: Int32s  # per signal: (sender, destination)
-    signal_times: Floats
-    signal_sizes: Int64s
+    signal_times: Floats  # per signal: (sent, received or -1)
+    signal_sizes: Int64s  # per signal: (units, bytes)
     signals: Int64s  # one element: the number of signals sent
 
 

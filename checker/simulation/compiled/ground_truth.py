@@ -1,9 +1,14 @@
 """Track the true message order beside a compiled algorithm, to detect *false* (needless) waits.
 
-CAUSAL: j may deliver m once it has delivered every message to j in m's causal past (counter matrices, as in RST).
-SEMANTIC: the same for the messages on which m depends. A send depends at most on the latest event of its process, and a
-delivery on its send, so these messages form a chain. `c` is a copy (a message on its way to one destination), and
-`slot` indexes the data of a message in transit.
+Some algorithms hold back a message although all that must precede it is delivered. To measure that, the simulation's
+event loop reports each send and delivery here, and asks `is_deliverable` of each waiting message. The order is one of:
+
+- CAUSAL: j may deliver m once it has delivered every message to j in m's causal past. Matrices count these messages.
+- SEMANTIC: the same for only the messages on which m depends. A send depends at most on the latest event of its
+  process, and a delivery on its send, so these messages form a chain.
+
+`i` is a sender and `j` a receiver. `c` is a copy (a message on its way to one destination); those of message m are
+`schedule.first[m]` to `first[m + 1] - 1`. `slot` indexes the data of a message in transit.
 """
 
 from __future__ import annotations

@@ -1,5 +1,9 @@
 """The lists of entries that the compiled KS and Jang both keep, and their updates at a send and at a delivery.
 
+KS (Kshemkalyani and Singhal) and Jang (Jang et al.) are algorithms for causal order. Instead of a matrix of counters,
+each process keeps a list of the messages that may still be undelivered, and attaches it to what it sends. They differ
+in small points, which `is_ks` selects. A *copy* is a message on its way to one destination.
+
 An *entry* (s, t, D) says that message t of sender s may still be undelivered at the processes in the bit set D. So a
 copy that carries (1, 4, {2}) waits at 2 for message 4 of process 1. A list is sorted by *key*, which packs s and t.
 Empty entries are dropped, except each sender's newest.
@@ -9,7 +13,7 @@ needed, by removing the message's destinations, Dests, from each D. KS leaves th
 lists those entries apart, as delivery constraints (DC).
 
 `i` is the sender, `j` the receiver, `m` a message, and `w` a word of a bit set. Labels name the papers' steps: SND and
-RCV in KS, S and R in Jang. Read `models/ks.py` and `models/jang.py` first.
+RCV in KS, S and R in Jang. `models/ks.py` and `models/jang.py` have the same steps in plain Python.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -1,8 +1,13 @@
-"""Compiled GK, which orders messages by semantic dependence rather than causality; it implements `kernel_interface`.
+"""Compiled GK (Gambhire, Kshemkalyani), for simulations too large for `models/gk.py`.
 
-A send may depend on the latest event of its process. Labels such as E1 and R1 name the paper's steps. `i` is the
-sender, `j` the receiver, `m` a message, `c` its copy for one destination, and `slot` indexes the matrices that m
-carries.
+GK keeps *semantic* order: a message waits only for those on which it depends, not for its whole causal past. In a
+simulation, a send depends on the latest event of its process or on nothing. Each process counts the sends that it knows
+of in two matrices. Its next message must follow those in PREV; those in CONC are merely concurrent with it, until a
+dependent send moves them into PREV.
+
+The event loop calls the `gk_*` functions (`kernel_interface`). Labels such as E1 and R1 name the paper's steps. `i` is
+the sender, `j` the receiver, `m` a message, `c` its copy for one destination, and `slot` indexes the matrices that m
+carries. `out` gets each copy's size in counters (`units`) and bytes. The *digest* lets tests compare with the model.
 """
 
 from __future__ import annotations

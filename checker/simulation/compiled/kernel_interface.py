@@ -1,7 +1,12 @@
-"""The interface between the compiled event loop and the compiled algorithms, dispatched on the type of their state.
+"""The interface between the compiled event loop of a simulation and the compiled algorithms for causal order.
 
-An algorithm is a named tuple of arrays, registered with functions that update it in place. `i` (sender) and `j`
-(receiver) are processes from 0, `m` is a message, `c` a copy, and `slot` indexes m's control information.
+Compiled functions (*kernels*) have no methods. So an algorithm is a named tuple of arrays, and `register` names the
+functions that update it in place. The loop calls `send(state, ...)`, and the compiler selects the function by the class
+of `state`.
+
+`i` (sender) and `j` (receiver) are processes from 0, `m` is a message of the `schedule`, and `out` collects the
+measurements. A *copy* is a message to one destination, and a *signal* a control message. `slot` indexes the *control
+information* of one of them: what the algorithm has attached to it.
 """
 
 from __future__ import annotations
@@ -33,11 +38,13 @@ OPERATIONS = {
 - deliver: update j's state.
 - digest: hash the control information on the copy to j, as the sum of `hash_triple` over its items.
 - emitted: count the last step's signals. emission: (to, slot) of the e-th. signal_size: its (units, bytes).
+- signal_blocker, signal_receive: like blocker and deliver, for a signal.
 - failed: return whether an array overflowed, so that the run must restart with larger ones.
 """
 
 READY = -1
 ANY = -3
+"""Results of `blocker` that are no sender."""
 
 
 @kernel
@@ -78,6 +85,7 @@ DEFAULT_OPERATIONS: dict[str, Any] = {
     "signal_receive": _ignore_signal,
     "failed": _never_fails,
 }
+"""For algorithms that send no signals, or whose arrays cannot overflow."""
 
 
 DISPATCHERS = {name: KernelDispatch(name, parameters) for name, parameters in OPERATIONS.items()}

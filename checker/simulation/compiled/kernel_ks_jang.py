@@ -1,7 +1,17 @@
 """Compiled KS (Kshemkalyani, Singhal) and Jang, for simulations too large for `models/ks.py` and `models/jang.py`.
 
-Both implement `kernel_interface`. `kernel_entry_lists` has their lists and steps, and explains the names; this module
-adds what a simulation measures: the size and the digest of each copy (a message on its way to one destination d).
+In both algorithms a process keeps a list of *entries* (s, t, D): message t of sender s may still be undelivered at the
+processes in the bit set D. It attaches that list to each message. `kernel_entry_lists` has the lists and their updates.
+This module has the functions that the event loop calls (`kernel_interface`), and what a simulation measures of each
+*copy* (a message on its way to one destination d): its size, and a *digest* by which tests compare it with the model.
+
+A message stores its sender's list once, in its `slot`. A copy would carry less: the message's destinations, `Dests`,
+are removed from each D, and entries that become empty are dropped, except each sender's newest. KS leaves d itself in
+D; Jang lists those entries apart, as *delivery constraints*. So the sizes are counted without building the copies. An
+*id* is a member of some D, an entry is *filled* if D is not empty, and `units` is the paper's own measure.
+
+`i` is the sender, `j` the receiver, `m` a message, and `w` a word of a bit set. Labels such as RCV(1) and R1 name the
+papers' steps.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -46,10 +56,10 @@ class KS(NamedTuple):
     """
 
     lists: EntryLists
-    extra_ids: Int64s  # [d]
-    extra_entries: Int64s  # [d]
+    extra_ids: Int64s  # [d]: occurrences of d
+    extra_entries: Int64s  # [d]: entries that the other copies drop
     extra_filled: Int64s  # [d]: entries that are empty on the other copies
-    extra_units: Int64s  # [d]
+    extra_units: Int64s  # [d]: senders with an entry that has d
 
 
 class Jang(NamedTuple):
@@ -111,6 +121,7 @@ def record_ks_sizes(state: KS, schedule: Schedule, out: RunOutput, m: int, slot:
     Dests = schedule.mask[m]
     for d in range(schedule.processes):
         state.extra_ids[d] = state.extra_entries[d] = state.extra_filled[d] = state.extra_units[d] = 0
+    # Count what all copies have in these variables, and what only the copy to d has in the arrays `extra_*`.
     units = ids = entries = filled = senders = 0
     first_of_sender = 0
     for x in range(len(keys)):

@@ -1,9 +1,13 @@
-"""Compiled RST (Raynal, Schiper, Toueg) and PRS (Prakash, Raynal, Singhal), implementing `kernel_interface`.
+"""Compiled RST (Raynal, Schiper, Toueg) and PRS (Prakash, Raynal, Singhal), for large simulations.
 
-Their counter matrices are indexed by destination first, so that compared values are adjacent in memory. Labels such as
-s1 and d1 name the steps of the algorithms in `models/`. `i` is the sender, `j` the receiver, `m` a message, `c` its
-copy for one destination, and `slot` indexes what m carries. `models/prs.py` lists the readings, such as PRS-2b. A
-*causal barrier* for d names the messages that must be delivered at d before the next one.
+Both deliver in causal order. RST attaches a matrix that counts the known sends from each process to each other. PRS
+attaches only a *causal barrier* for each destination d: the latest messages that d must deliver before the next one.
+Its description is ambiguous, and a *reading* such as PRS-2b selects one interpretation (`models/prs.py`).
+
+The event loop calls the `rst_*` and `prs_*` functions (`kernel_interface`). `i` is the sender, `j` the receiver, `m` a
+message, `c` its copy for one destination, and `slot` indexes what m carries. `out` gets each copy's size in counters or
+pairs (`units`) and in bytes. The *digest* lets tests compare with the Python models, whose steps have labels such as s1
+and d1. Matrices are indexed by destination first, so that compared values are adjacent in memory.
 """
 
 from __future__ import annotations

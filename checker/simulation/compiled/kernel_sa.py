@@ -1,8 +1,13 @@
-"""Compiled SA (Sanchez, Alvarez), implementing `kernel_interface`. Labels such as u1 and x1 name the model's steps.
+"""Compiled SA (Sanchez, Alvarez), an algorithm for causal order, for simulations too large for `models/sa.py`.
 
-SA keeps a sparse matrix of delivery constraints, and sends extra messages (signals) to keep it within K entries. `i` is
-the sender, `j` the receiver, `m` a message, and `c` its copy for one destination. A *slot* indexes the control
-information of a message or signal in transit.
+Each process keeps a sparse matrix of how many messages of k each process b must deliver first, and attaches it to its
+messages. Sending to b replaces all of column b by one entry, since b then enforces the rest. So if the matrix has more
+than K entries, the process sends an extra message (a *signal*) to the process with the fullest column.
+
+The event loop calls the `sa_*` functions (`kernel_interface`). Labels such as u1 and x1 name the model's steps. `i` is
+the sender, `j` the receiver, `m` a message, and `c` its copy for one destination. A *slot* indexes what a message or
+signal in transit carries. `out` gets each copy's size in entries (`units`) and bytes. The *digest* lets tests compare
+with the model.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -1,8 +1,11 @@
-"""Compiled SES (Schiper, Eggli, Sandoz), implementing `kernel_interface`. Labels such as s1 name the model's steps.
+"""Compiled SES (Schiper, Eggli, Sandoz), an algorithm for causal order, for simulations too large for `models/ses.py`.
 
-Each process keeps a vector clock, and for each destination the vector time of the latest known send to it. `i` is the
+Each process keeps a vector clock, and for each destination the vector time of the latest known send to it. A message
+carries them all, and waits until its receiver's clock has reached the vector for that receiver.
+
+The event loop calls the `ses_*` functions (`kernel_interface`). Labels such as s1 name the model's steps. `i` is the
 sender, `j` the receiver, `m` a message, `c` its copy for one destination, and `slot` indexes the vectors that m
-carries.
+carries. `out` gets each copy's size in counters (`units`) and bytes. The *digest* lets tests compare with the model.
 """
 
 from __future__ import annotations

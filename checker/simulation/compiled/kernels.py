@@ -1,7 +1,14 @@
-"""The registry of compiled algorithms (kernels), and `simulate`, which runs one of them on a schedule.
+"""The registry of compiled algorithms for causal order (*kernels*), and `simulate`, which runs one on a schedule.
 
-A *schedule* fixes all sends and arrivals. A *slot* stores what a message in transit carries. A wait is *false* if it is
-needless.
+A `Schedule` fixes when each message is sent, and when each *copy* (a message to one destination) arrives. Compiled code
+cannot allocate, so `simulate` guesses three sizes, allocates all arrays, and starts again with more if one overflows:
+
+- `slots`: the messages in transit at once, each of which needs room for what the algorithm attaches to it;
+- `capacity`: the length of the algorithm's own lists;
+- `signals`: its control messages in the whole run.
+
+A copy's wait is *false* if all that must precede it is delivered already. A *reading*, such as PRS-2b, is one
+interpretation of an ambiguous step of an algorithm.
 """
 
 from __future__ import annotations
@@ -71,7 +78,7 @@ def simulate(
     slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)
     capacity = 8 * schedule.processes + 64
     signals = schedule.processes * len(schedule.sent) if algorithm.sends_signals else 0
-    begun = time.process_time()
+    begun = time.process_time()  # moved on by all time that is no cost of the algorithm
     while True:
         extra = {"capacity": capacity} if algorithm.needs_capacity else {}
         state = algorithm.state(schedule, slots, **extra, **parameters)

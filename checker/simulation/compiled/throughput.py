@@ -1,4 +1,7 @@
-"""Benchmark the compiled algorithms in deliveries per second."""
+"""Benchmark the compiled algorithms of the simulator in deliveries per second: `precede study throughput`.
+
+Each algorithm is timed with unicasts and with multicasts (the *load*), for each number of processes (*size*).
+"""
 
 from __future__ import annotations
 
@@ -49,10 +52,20 @@ def table_rows(measured: Sequence[Measurement]) -> list[list[str]]:
 
 
 def _time_run(name: str, n: int, load: str, deliveries: int) -> Measurement:
-    """Time one run, in which the first third of the copies is the warm-up."""
-    copies = max(3, deliveries // n)
+    """Time one run of about so many `deliveries` among `n` processes.
+
+    Two algorithms need more: gk FIFO channels and a share of dependent sends, and sa a limit on its matrix entries.
+    """
+    per_process = max(3, deliveries // n)
     channel, dependence = ("fifo", 0.5) if name == "gk" else ("unordered", None)
-    work = Workload(n, load, warmup=copies // 3, measured=copies - copies // 3, channel=channel, dependence=dependence)
+    work = Workload(
+        n,
+        load,
+        warmup=per_process // 3,
+        measured=per_process - per_process // 3,
+        channel=channel,
+        dependence=dependence,
+    )
     schedule = generate_schedule(work)
     extra: dict[str, Any] = {"thresholds": (n + 1,)} if name == "sa" else {}
     seconds = simulate(name, schedule, **extra).seconds

@@ -3,8 +3,11 @@
 The paper compares the control information of three algorithms (Jang, RST, PRS), in bytes and in *dependents*, its word
 for entries (the column `units`). Each claim becomes a criterion on 95 % confidence intervals over seeds. For example,
 "Jang has fewer bytes than RST" holds if the interval of the ratio Jang / RST lies below 1 at every load and size. A
-single seed gives no interval, so it decides nothing. A *point* is one algorithm with one load (unicast or multicast)
-and n processes.
+single seed gives no interval, so it decides nothing.
+
+*Control information* is what an algorithm attaches to a *copy*, a message to one destination. A *point* is one
+algorithm with one load (unicast or multicast) and n processes, and `rows` has its metrics for each seed. Each check
+returns a verdict and a text with the figures behind it.
 """
 
 from __future__ import annotations
@@ -20,8 +23,11 @@ from .studies import LOADS
 HOLDS, VIOLATED, OPEN, UNDECIDED, UNKNOWN = "holds", "fails", "open", "undecided", "no data"
 OUR_PRS = "not reproduced, but PRS is our reconstruction"
 OUR_LIMIT = "above the limit, but the limit is ours"
+"""Values of `Claim.doubt`. The paper on PRS was not available, and "nearly linearly" has no number in Jang's."""
 SENDER_BYTES = 2
+"""The bytes of a process id."""
 MAX_LINEAR_EXPONENT = 1.25
+"""Growth like n^b counts as nearly linear if b is below this."""
 PRS_BREAK_EVEN = 4 / 6
 """The share of n^2 dependents at which PRS (6 bytes each) is as large as RST (n^2 of 4 bytes each)."""
 

@@ -1,6 +1,9 @@
 """Run the points (single simulations) of a study on Spark, and save each as soon as it finishes.
 
 Points run group by group (a group is a named part of the study), the most expensive first.
+
+A study has hundreds of independent points, each with a `key` that names its result file in the folder `out`. Spark's
+workers write these files themselves. So an interrupted study resumes with the points that have no file yet.
 """
 
 from __future__ import annotations
@@ -45,6 +48,7 @@ def run_points(
     """
     try:
         points_folder(out).mkdir(parents=True, exist_ok=True)
+        # Hidden files are writes that an interruption has left unfinished.
         for stale in points_folder(out).glob(".*"):
             remove(stale)
     except OSError as error:
@@ -69,6 +73,7 @@ def _run(
     context = session.sparkContext
     work = partial(run_and_save, out=out.absolute(), tool=TOOL)
     failure: list[BaseException] = []
+    # The job runs in a second thread, so that this one can report progress, and on Ctrl-C cancel it by its tag.
     tag = JobTag(context)
 
     def collect() -> None:

@@ -1,6 +1,7 @@
-"""A *point* is one simulation in a study (algorithm, workload and seed). It yields a row of `tables.RESULTS`.
+"""A *point* is one simulation in a study: an algorithm, a workload and a seed.
 
-SA is the algorithm of Sanchez and Alvarez, and K is its limit on matrix entries.
+A study lists its points, Spark runs each with `run_point`, and the resulting row of parameters and metrics is stored in
+a file that is named by the point's `key`. Points travel to Spark's workers as dicts (`as_dict`, `point_from_dict`).
 """
 
 from __future__ import annotations
@@ -22,16 +23,15 @@ DELIVERY_COST = {"rst": 1.0, "prs": 1.5, "ses": 1.5, "gk": 3.0, "sa": 3.0, "jang
 
 @dataclass(frozen=True)
 class Point:
-    """One simulation. `group`: its part of the study. `truth`: the order that decides which waits are false (needless).
-    `thresholds`: SA's K, for all processes or for each. `readings`: the model's non-default readings."""
+    """One simulation."""
 
-    study: str
-    group: str
-    algorithm: str
+    study: str  # the name of its study
+    group: str  # its part of that study: "base", or what is varied
+    algorithm: str  # the name of a compiled algorithm
     workload: Workload
-    truth: str = "none"
-    thresholds: tuple[int, ...] = ()
-    readings: tuple[str, ...] = ()
+    truth: str = "none"  # the order against which waits count as needless: none, causal or semantic
+    thresholds: tuple[int, ...] = ()  # for the algorithm sa: its limit on matrix entries, for all processes or for each
+    readings: tuple[str, ...] = ()  # the interpretations of ambiguous steps that are not the default, such as PRS-2b
 
     @property
     def key(self) -> str:
@@ -44,6 +44,8 @@ class Point:
     def cost(self) -> float:
         """An estimate of the relative running time."""
         load = self.workload
+        # Each delivery costs the drawing of the workload, and the algorithm's work on n^2 counters. Tracking causal
+        # order adds matrices of its own.
         copies = load.processes * (load.warmup + load.measured)
         generation = 3.0 if load.load == "unicast" else 1.0
         matrices = 3.0 if self.truth == "causal" else 1.0

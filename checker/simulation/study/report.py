@@ -1,6 +1,9 @@
 """The results of a study, read from its folder: its tables, the verdicts on the paper's claims, and its figures.
 
-A *point* is one simulation. The *base* group of points has the paper's own loads; other groups vary one parameter.
+A *study* is a set of simulations (*points*), and is named after the algorithm that it is about: jang, prs, sa, gk or
+ks. The *base* group of points has the paper's own workloads; other groups vary one parameter, or in study prs the
+interpretation (*form*) of that algorithm. The *claims* are what Jang et al. say of their figures, with ids such as
+C-J-F1. They are evaluated for each group of the studies jang and prs.
 """
 
 from __future__ import annotations
@@ -30,9 +33,10 @@ class StudyReport(JobResult):
 
     def __init__(self, folder: StoragePath, base_only: bool = False) -> None:
         self.folder = folder
-        self.settings, self.rows, self.missing = load_rows(folder, base_only)
+        self.settings, self.rows, self.missing = load_rows(folder, base_only)  # `missing` counts the unfinished points
         self.missing_by_group = left = count_missing_points(self.settings, self.rows)
         study = self.settings.study
+        # The verdicts for each group. A form of PRS is compared with the base group, so it needs those points too.
         self.claims = {
             group: evaluate_claims(rows, left.get(group, 0) + (left.get("base", 0) if study == "prs" else 0))
             for group, rows in claim_groups(study, self.rows).items()
@@ -74,11 +78,13 @@ class StudyReport(JobResult):
             yield SENDER_BYTES_NOTE
         if "base" in claims:
             yield "\nclaims, at the rates and delays of the base (delays exponential, mean 0.1 s)"
-            yield from format_table([[j.claim, j.verdict, j.figures] for j in claims["base"]])
+            yield from format_table([[result.claim, result.verdict, result.figures] for result in claims["base"]])
         if claims:
             yield f"\nclaims {'where what the paper does not say is varied' if 'base' in claims else 'by form of PRS'}"
-            names = [j.claim.removeprefix("C-J-") for j in next(iter(claims.values()))]
-            yield from format_table([["", *names], *([g, *(j.verdict for j in found)] for g, found in claims.items())])
+            names = [result.claim.removeprefix("C-J-") for result in next(iter(claims.values()))]
+            yield from format_table(
+                [["", *names], *([group, *(result.verdict for result in found)] for group, found in claims.items())]
+            )
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede study claims`."""

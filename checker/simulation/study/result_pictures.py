@@ -2,6 +2,9 @@
 
 `python -m precede.checker.simulation.study.result_pictures` redraws them beside their CSV files in ../results/. A
 picture is narrow enough for a phone, and has its own white background, so that it is also readable on a dark page.
+
+The figures compare the size of what three algorithms attach to a message, against the number of processes. Each has a
+panel for unicasts and one for multicasts. This is a tool for maintainers; no command calls it.
 """
 
 from __future__ import annotations

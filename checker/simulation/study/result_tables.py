@@ -1,7 +1,16 @@
 """Build the result tables of each study. A cell is a mean over seeds with half its 95 % confidence interval.
 
-Studies are named after their algorithms (see `studies`). A *point* is one simulation. Ids in titles, such as C-SA-FW1
-or J-19, are listed in `checker/papers/registry`.
+`rows` has one row of parameters and metrics for each finished simulation (*point*), and `where` selects by column. n is
+the number of processes, and a *copy* a message to one destination. The studies are named after algorithms:
+
+- jang: the size of what RST, PRS and Jang attach to a copy, in bytes and in entries (`units`, or *dependents*);
+- prs: that size for each interpretation (*form*) of the ambiguous algorithm PRS;
+- sa: what it costs SA to keep its matrix within K entries, by sending extra messages;
+- gk: how much less copies wait if only dependent messages are ordered, by the `share` of dependent sends. A wait is
+  *false* if all that must precede the copy is delivered;
+- ks: the sizes of KS and others, relative to the n^2 counters of RST.
+
+Ids in titles, such as C-SA-FW1 or J-19, name claims and ambiguities of the papers (`checker/papers/registry`).
 """
 
 from __future__ import annotations
@@ -32,6 +41,7 @@ UNMEASURED = "not measured"
 
 
 def _format_mean(rows: ResultRows, metric: Metric, digits: int = 2) -> str:
+    """Format the mean of a metric over these rows; "" if there are none."""
     try:
         return rows.mean(metric).format(digits) if len(rows) else ""
     except NothingMeasured:

@@ -1,6 +1,16 @@
-"""Define the five studies (jang, prs, sa, gk, ks): the points (single simulations) that each runs at a given scale.
+"""Define the five simulation studies: the points (single simulations) that each runs at a given scale.
 
-Each is named after an algorithm in `models/`. Ids such as J-21 and C-SA-FW1 are listed in `checker/papers/registry`.
+Each is named after an algorithm for causal order in `models/`:
+
+- jang repeats the experiment of Jang et al. on the size of what RST, PRS and their own algorithm attach to messages;
+- prs repeats it for each *reading* (interpretation) of the ambiguous steps of PRS;
+- sa measures the extra messages by which Sanchez and Alvarez keep their matrix within a *threshold* of K entries;
+- gk measures how much less messages wait if only those that depend on each other are ordered (*semantic* order);
+- ks measures the sizes of the algorithm of Kshemkalyani and Singhal, with up to 500 processes.
+
+A run's length is counted in *copies* (messages to one destination) that each process receives, and *scale* 1 is the
+length in Jang's paper. Points form named *groups*. Ids such as J-21 and C-SA-FW1 name ambiguities and claims of the
+papers (`checker/papers/registry`).
 """
 
 from __future__ import annotations
@@ -15,6 +25,7 @@ from ..workload import Workload
 from .points import Point, with_seeds
 
 SIZES = (10, 20, 30, 40, 50)
+"""The numbers of processes."""
 LOADS = ("unicast", "multicast")
 FULL_WARMUP, FULL_MEASURED = 10_000, 50_000
 """The copies that each process receives in the study of Jang et al. (Section 6.2)."""
@@ -51,12 +62,13 @@ PRS_VARIANTS = tuple(
     tuple(f"PRS-{problem}{letter}" for problem, letter in enumerate(letters, 2))
     for letters in product("ab", "abcd", "ab")
 )
-"""The reading combinations of PRS: replace or unite; learn and prune, prune, learn or neither; carry all or less."""
+"""All combinations of readings of three steps of PRS, such as ("PRS-2a", "PRS-3c", "PRS-4b"); "a" is the default."""
 
 DEPENDENCE_SHARES = (0.0, 0.25, 0.5, 0.75, 1.0)
 SA_SIZES = (4, 10, 20, 30, 40, 50)
 GK_SIZES = (5, 10, 20, 30)
 DELAY_GROUPS = {"delay 0.1 intervals": 0.01, "delay 1 interval": 0.1, "delay 10 intervals": 1.0}
+"""The mean delay in seconds, by a name that relates it to the mean interval between sends, 0.1 s."""
 
 
 @dataclass(frozen=True)

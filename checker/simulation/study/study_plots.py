@@ -1,7 +1,13 @@
 """Define the plots of each study: build their panels and lines from the finished points. `plotting` renders them.
 
-Studies are named after their algorithms (see `studies`). A *point* is one simulation. Ids such as PRS-4b name
-interpretations of ambiguous steps, listed in `models/prs.py`.
+`rows` has one row of parameters and metrics for each simulation (*point*), and `where` selects by column. The studies
+and the lines are named after algorithms for causal order, such as RST, the baseline. Most plots show the size of the
+*control information* that an algorithm attaches to a *copy* (a message to one destination), against the number n of
+processes. `units` is that size in the measure of the algorithm's own paper.
+
+Ids such as PRS-4b name interpretations of ambiguous steps of PRS (`models/prs.py`). SA sends extra messages to keep its
+matrix within K entries. GK orders only messages that depend on each other; a copy waits *falsely* if all on which it
+depends is delivered.
 """
 
 from __future__ import annotations
@@ -84,7 +90,8 @@ def _jang_plots(rows: ResultRows) -> list[Plot]:
 
 
 def _prs_plots(rows: ResultRows) -> list[Plot]:
-    """Plot the PRS variants that carry all barriers. The others differ only in multicast, where they get a panel."""
+    """Plot the bytes of each variant of PRS. PRS-4b leaves out data on other destinations, so only
+    multicasts differ."""
     panels = []
     for title, load, wanted in (
         ("unicast", "unicast", "PRS-4a"),
@@ -105,8 +112,11 @@ def _sa_plots(rows: ResultRows) -> list[Plot]:
 
 
 def _sa_group_plots(group: str, rows: ResultRows) -> list[Plot]:
+    """Plot SA's extra messages, bytes and waits for one mean delay, with a line for each limit K."""
+
     def lines(metric: Metric) -> list[Line]:
         found, sa, sizes = [], rows.where(algorithm="sa"), rows.values("processes")
+        # The names of the limits do not depend on the number of processes, so any number serves.
         for name in sa_thresholds(4):
             by_size = {n: sa.where(processes=n, thresholds=list(sa_thresholds(n)[name])) for n in sizes}
             found.append(Line(f"SA, K = {name}", _estimate_points(by_size, metric)))
@@ -150,6 +160,7 @@ def _gk_plots(rows: ResultRows) -> list[Plot]:
 
 
 def _ks_plots(rows: ResultRows) -> list[Plot]:
+    """Plot the sizes of KS and Jang as fractions of RST's, with a line for each mean delay."""
     plots = []
     kinds: Sequence[tuple[str, str, Metric]] = (
         ("units", "units per copy / n² (RST = 1)", statistics.units_fraction),

@@ -1,12 +1,17 @@
-"""Kernels that make sure that the slow Python model is called only once for the same arguments.
+"""Kernels (compiled functions) that make sure that the slow Python model is called only once for the same arguments.
 
-The model sees no causal pasts. A *local state* is a model state plus a past, and a packet is the model's *copy* plus a
-past. So a thousand (local state, packet) pairs that differ only in their pasts need one call. A batch has three stages:
+The *model* is the user's algorithm. The checker pairs its values with *causal pasts* (the sends that they can know of),
+which the model never sees: a *local state* is a model state plus a past, and a packet is the model's own packet
+(`copy`) plus a past. So a thousand (local state, packet) `pairs` that differ only in their pasts need one call.
+`StateSpace` takes each batch of receipts or sends through three stages:
+
 1. `list_new_*` writes the arguments of the calls that are not cached into `wanted`. Python makes these calls.
-2. `cache_*_results` stores in the cache `answered` where each result begins; negative if the model refuses.
+2. `cache_*_results` stores in the hash map `answered` the index of each result; negative if the model refuses.
 3. `prepare_*` fills `work`, from which `local_steps` builds the step of every local state, now with its past.
 
-`choices[p]` lists the destination sets that process p may choose. Objects are given as indices into `tables`.
+All objects are given as indices into tables of parallel arrays: `locals.model[local]` is the model state of a local
+state, and `pasts.owner[past]` its process. `choices[p]` lists the destination sets that process p may choose, padded
+with -1. A packet that the model refuses WAITS; it WAITS_NEEDLESSLY if causal order would allow its delivery.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -37,7 +42,8 @@ from ..storage.tables import (
 NEGATIVE_INDICES = False
 
 INCARNATION_FACTOR = 2048
-"""The factor of the incarnation (`locals.earlier`, the sends before the last restart); above any message number."""
+"""Packs two numbers into one: a message's number, which stays below this factor, and its sender's *incarnation*
+(`locals.earlier`, the number of its sends before its last restart)."""
 
 LOOKAHEAD = 8
 """How many pairs ahead the cache of calls is prefetched. The numbers for its key are loaded twice as early."""
@@ -146,7 +152,10 @@ def prepare_sends(
 
 @kernel
 def deduplicate_missing(missing: MissingSteps, known_steps: IntMap, locals: LocalStates) -> None:
-    """Remove duplicates from the lists of receipts, sends and internal steps in `missing`, in place."""
+    """Remove duplicates from the lists of receipts, sends and internal steps in `missing`, in place.
+
+    The first occurrence leaves a mark by which the others are recognised: a key in `known_steps`, or REQUESTED.
+    """
     kept = 0
     for index in range(missing.pair_count[0]):
         key = pair_key(missing.pairs[index, 0], missing.pairs[index, 1])

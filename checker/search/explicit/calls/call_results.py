@@ -1,8 +1,10 @@
-"""Stores the results of model calls as integer arrays, from which the kernels build local steps.
+"""Stores the results of calls of the Python model as integer arrays, which compiled code (the *kernels*) can read.
 
-A call returns a list of alternative steps, and `answers` gets one row for each. Suppose that a model answers "go to
-state s, transmit the packets x and y, and deliver m". The row then has the number of s, the slice of `copied` with the
-numbers of x and y, and the slice of `delivered` with the number of m. A *copy* is a packet or signal of the model.
+States, messages and *copies* (the model's packets and control signals) are *interned*: equal values get the same
+number, and are compared by a byte string, their *key*. A call returns a list of alternative steps, and `answers` gets
+one row for each. Suppose that a model answers "go to state s, transmit the packets x and y, and deliver m". The row
+then has the number of s, the slice of `copied` with the numbers of x and y, and the slice of `delivered` with the
+number of m.
 
 A result takes one of two ways:
 - The main process makes the call, and `store` adds the result to the pending ones.
@@ -69,7 +71,8 @@ class PendingResults:
     copied: array[int] = field(default_factory=partial(array, "i"))
     delivered: array[int] = field(default_factory=partial(array, "i"))
     kinds: dict[int, int] = field(default_factory=dict)
-    """For the few answers that have any: the bits of `ProtocolTables.kinds`."""
+    """By row of `answers`, for the few that have any: the bits OPTIONAL (the step need never be taken), ATOMIC (it
+    delivers a set of messages at once) and RAISES (the call has raised an exception)."""
     headers: array[int] = field(default_factory=partial(array, "i"))
     """The header of each new copy."""
     named: list[list[int]] = field(default_factory=list)
@@ -106,17 +109,22 @@ class ResultBlock(NamedTuple):
 class ResultStore:
     """The results of all model calls so far, with the interned `states`, `copies` and `messages`.
 
-    The kernels' arrays are up to date after `flush`. `kinds`, `first_named` and `named` are those of `ProtocolTables`.
+    The kernels' arrays are up to date after `flush`.
     """
 
     def __init__(
         self, calls: ModelCalls, bounds: Bounds, sets: Sequence[frozenset[int]], words: int, judge_facts: bool
     ) -> None:
-        """`sets` are the destination sets by number, and `words` the 64-bit words in a mask of messages."""
+        """`sets` are the destination sets by number, and `words` the 64-bit words in a mask of messages.
+
+        With `judge_facts`, the store also keeps the *facts* ("message M must still reach process d") that each state
+        and copy asserts, for the property Minimality.
+        """
         self.calls = calls
         self.codec = KeyCodec()
         self.check_facts = judge_facts
         self.forwards = calls.forwards
+        """Whether the model passes on or delivers messages that it finds in a packet's control information."""
         self.no_dependency = -1
         """The entry in the column DEPENDS for a step without `depends_on`; see `track_delivery_order`."""
         self.defers_failures = False
@@ -127,14 +135,15 @@ class ResultStore:
         self._start_tables([CRASHED_KEY], [], keeps_values=True)
 
         self.answers = CallResults(np.zeros((0, RESULT_COLUMNS), np.int32), _size(0))
-        self.copied = Pool(_ints([]), _size(0))
-        self.delivered = Pool(_ints([]), _size(0))
-        self.copy_table = Copies(_ints([]), _ints([]), _ints([]), _size(0))
+        self.copied = Pool(_ints([]), _size(0))  # the copies that the steps transmit
+        self.delivered = Pool(_ints([]), _size(0))  # the messages that they deliver
+        self.copy_table = Copies(_ints([]), _ints([]), _ints([]), _size(0))  # the header of each copy
         self.message_table = Messages(_ints([]), _ints([]), _ints([]), _ints([]), _size(0))
-        self.kinds = _ints([])
+        self.kinds = _ints([])  # for each row of `answers`: see `PendingResults.kinds`
+        # The control information of copy c has the messages `named[first_named[c] : first_named[c + 1]]`.
         self.first_named = Pool(_ints([0]), _size(1))
         self.named = Pool(_ints([]), _size(0))
-        self.max_named = 0
+        self.max_named = 0  # the most messages in one copy
         self.facts = FactStore(bounds, words)
         self.state_facts, self.copy_facts = self.facts.of_states, self.facts.of_copies
 
@@ -146,8 +155,8 @@ class ResultStore:
         self.messages: ValueTable[Message] = ValueTable(encode, self.codec, (), keeps_values)
         self.max_alternatives = self.max_delivered = self.max_transmitted = 1
         self._pending = PendingResults()
-        self._flushed = Positions(0, 0, 0)
-        self._number_at_address: dict[int, int] = {}
+        self._flushed = Positions(0, 0, 0)  # how much is in the arrays already
+        self._number_at_address: dict[int, int] = {}  # by `id` of a message
         self._recent_messages: list[Message] = []
         """The messages of `_number_at_address`. They are kept alive, so that Python does not reuse their addresses."""
 

@@ -1,8 +1,11 @@
 """Shares batches of model calls among worker processes, with the same outcome as making them here, in order.
 
+The *model* is the user's Python algorithm, and calling it is the slow part of a search. The search knows the model's
+states and packets (*copies*) by numbers, which a `ResultStore` gives out in the order of their first appearance.
+
 A *request* is the arguments of one call, as a row of integers. A batch is cut into *blocks* of requests. A worker
-stores the results of a block in tables of its own, with values as keys (`value_keys`). This process merges the blocks
-in their order, so every value gets the number that it would get without workers.
+stores the results of a block in tables of its own, and names values by their *keys*, canonical encodings. This process
+merges the blocks in their order, so every value gets the number that it would get without workers.
 
 A worker only ever contributes plain results. If a call there raises, prints, crashes or changes a variable of the
 model, the workers are stopped and this process repeats the block, with whatever consequences that has.
@@ -103,6 +106,7 @@ class Refusal(NamedTuple):
     """A worker's reply if it leaves a block to the main process. `is_final`: new workers would do no better."""
 
     is_final: bool
+    # The message of an ImpureModel error: the model's answers depend on more than the arguments.
     impurity: str | None = None
 
 
@@ -145,12 +149,12 @@ class ParallelCaller:
         self._pool: ProcessPool | None = None
         self._count = 1
         """The number of workers."""
-        self._is_spawned = False
-        self._may_spawn = self._is_inspected = False
+        self._is_spawned = False  # whether the current workers are spawned, not forked
+        self._may_spawn = self._is_inspected = False  # both depend on an inspection of the model's code
         self._forks = self._spawns = 0
         """How often workers were started in each way."""
-        self._seconds_here, self._calls_here = 0.0, 0
-        self._seconds_per_call: dict[int, float] = {}
+        self._seconds_here, self._calls_here = 0.0, 0  # of the calls made in this process
+        self._seconds_per_call: dict[int, float] = {}  # by the kind of call
         self._spawned_blocks: Counter[bool] = Counter()
         """The numbers of merged blocks of spawned workers, by `_has_alternatives`."""
         self._setting: tuple[Any, ...] = ()
@@ -312,6 +316,7 @@ class ParallelCaller:
         from precede.checker.core.model_calls.portability import compares_identities, depends_on_interpreter
         from precede.checker.support.process_pool import ProcessPool
 
+        # Workers get copies of values, so a model that compares objects by identity must stay in this process.
         if not self._is_inspected:
             self._is_inspected, self._may_spawn = True, not depends_on_interpreter(space.calls.model)
             self.is_alone = compares_identities(space.calls.model)

@@ -1,11 +1,18 @@
 """Keeps the model calls that perhaps no run makes from having any effect: on label counts, or by an exception.
 
-The engine makes three kinds of such *speculative* calls:
-- `receive` for a packet that its queue holds back, since NoNeedlessDelay is about all packets in transit;
-- `recover` for every model state, although the bound may allow no crash or no restart there;
-- in a scenario, `send` for all destination sets of a process, although its next message has only one.
+A *label* is a comment that names a statement of the user's model, and a check reports how often each was run. That
+count, like an exception, must come from real runs. But the search makes three kinds of *speculative* calls:
 
-Their labels are not counted. When a run turns out to make such a call, it is repeated, and then counts.
+- `receive` for a packet behind the head of a FIFO queue, since the property NoNeedlessDelay (no message is held back
+  that could be delivered) is about all packets in transit;
+- `recover` for every model state, although the bound may allow no crash or no restart there;
+- in a scenario (a script of sends), `send` for all destination sets, although the next message has only one.
+
+Their labels are not counted. When a run turns out to make such a call, it is repeated here, and then counts.
+
+The compiled search lists what it needs as pairs of numbers. A pair is usually a *local state* (a model state with its
+causal past) and a packet to receive. It is a *query* if its second number is QUERY + packet ("would this packet wait
+needlessly?"), or just QUERY ("a run crashes and restarts here"). A `copy` is the model's own packet.
 """
 
 from __future__ import annotations
@@ -59,8 +66,8 @@ class SpeculativeCalls:
         self._has_labels = space.calls.labels() is not None
         self._refusals: dict[tuple[int, int], bool] = {}
         """For a model state and a copy: whether the copy has to wait."""
-        self._counted_recoveries: set[int] = set()
-        self._counted_sends: set[tuple[int, int, int, int]] = set()
+        self._counted_recoveries: set[int] = set()  # model states
+        self._counted_sends: set[tuple[int, int, int, int]] = set()  # the arguments of `run_model_send`
 
     def answer_queries(self, missing: MissingSteps) -> None:
         """Store the answers to the queries among the missing pairs in `known_steps`, and take them off that list."""

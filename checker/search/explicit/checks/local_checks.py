@@ -1,9 +1,13 @@
-"""The violation bits of the built-in properties, and kernels that check Minimality and NoNeedlessDelay.
+"""The violation bits of the built-in properties, and kernels (compiled code) that check Minimality and NoNeedlessDelay.
 
-Minimality compares the "facts" (message M must still reach destination d) that a model state or packet asserts with
-those that its causal past requires: M is `known`, is not known to be delivered at d (`own`), and precedes no other
-known message to d (`cover`). These are bit masks (see `tables`); `strange` flags a fact outside the bounds.
-NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
+`local_steps` calls them once for each new packet and *local state* (a model state with its causal past), and stores the
+bits in their `flags`. NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
+
+Minimality demands that an algorithm stores exactly the *facts* "message M must still reach process d" that causal order
+needs. A causal past requires this fact if it knows of M (`known`), does not know that d has delivered M (`own`), and
+knows no later message to d whose delivery would imply that of M (`cover`). The model says which facts it `asserted`,
+and `strange` flags one about a message or process outside the bounds. All these sets of messages are bit masks of
+several 64-bit words; states, pasts and sends (`event`) are indices into the tables of `space`.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -55,9 +59,9 @@ def check_state_facts(space: SpaceTables, facts: FactMasks, local: int) -> int:
     missing = False
     redundant = facts.strange[model] != 0
     for destination in range(pasts.newest.shape[1]):
-        there = past_of_deliveries(pasts, sends, past, destination)
+        past_at_destination = past_of_deliveries(pasts, sends, past, destination)
         for word in range(pasts.own.shape[1]):
-            settled = pasts.cover[past, destination, word] | pasts.own[there, word]
+            settled = pasts.cover[past, destination, word] | pasts.own[past_at_destination, word]
             required = pasts.known[past, destination, word] & ~settled
             asserted = facts.asserted[model, destination, word]
             missing = missing or required & ~asserted != np.uint64(0)
@@ -78,9 +82,9 @@ def check_packet_facts(space: SpaceTables, facts: FactMasks, packet: int) -> int
     redundant = facts.strange[copy] != 0
     for destination in range(pasts.newest.shape[1]):
         addressed = is_addressed(space.rules, sends, event, destination)
-        there = past_of_deliveries(pasts, sends, past, destination)
+        past_at_destination = past_of_deliveries(pasts, sends, past, destination)
         for word in range(pasts.own.shape[1]):
-            settled = pasts.cover[past, destination, word] | pasts.own[there, word]
+            settled = pasts.cover[past, destination, word] | pasts.own[past_at_destination, word]
             required = pasts.known[past, destination, word] & ~settled
             if addressed and destination != packets.to[packet]:
                 required = np.uint64(0)
@@ -112,6 +116,7 @@ def delays_needlessly(space: SpaceTables, model: ModelTables, local: int, answer
 
     `answer` is the first alternative of the internal steps, or -1.
     """
+    # `item` walks the linked list of the messages that the process has received and not delivered.
     past, item = space.locals.past[local], space.locals.held[local]
     while item > 0:
         event = space.held.event[item]

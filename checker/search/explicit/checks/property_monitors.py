@@ -1,11 +1,16 @@
 """Assigns a violation bit to each property, and evaluates the properties that are written in Python.
 
-`PropertyMonitor` checks properties of one local state, packet or step, and `GlobalMonitor` those that span processes.
-Each evaluates a property once for each distinct combination of the values that it reads.
+The compiled search cannot call Python. It only reads a mask `flags` of violated properties that is stored with each
+step. So `PropertyMonitor` evaluates the user's properties of one local state, packet or step when that is first
+computed, and sets their bits. `GlobalMonitor` evaluates the properties that span processes on whole global states
+(`rows`: integer vectors that begin with the local state of each process). Both cache a result under the values that the
+property reads (`needs`), and count its evaluations as `Evidence`: a property that was never evaluated must not be
+reported to hold.
 
-A *local state* is a model state with its causal past, and `rows` are global states as integer vectors. TotalOrder says
-that processes deliver common messages in the same order, and Agreement that a message delivered at one destination
-reaches all live ones. A state is *quiescent* if only faults and optional sends can happen in it.
+A *local state* is the number of a model state with its causal past, and a *timeline* the number of one process's list
+of events. TotalOrder says that processes deliver common messages in the same order, and Agreement that a message
+delivered at one destination reaches all live ones. A state is *quiescent* if only faults and optional sends can happen
+in it. A *signal* is a control message, and a *joint step* changes all processes at once.
 """
 
 from __future__ import annotations
@@ -90,7 +95,8 @@ class GlobalMonitor:
         self._cache: dict[int, dict[bytes, int]] = {bit: {} for bit in self.items}
         """For each property, and each combination of the values that it reads: 0, its bit, or FAILED."""
         self._sequences: dict[tuple[tuple[Message, ...], frozenset[int]], int] = {}
-        self._sequence_of = np.zeros(0, np.int32)
+        """A number for each distinct pair of `Decoder.delivery_sequence` and `simultaneous_deliveries`."""
+        self._sequence_of = np.zeros(0, np.int32)  # that number for each timeline
 
     def find_violations(self, bit: int, rows: Array) -> Array:
         """Return the indices of the `rows` that violate the property of `bit` (Agreement: if they are quiescent)."""
@@ -224,6 +230,7 @@ class PropertyMonitor:
                 if p.covers_signals:
                     self._signal_checks[p.name] = SignalChecks(p, bits[p.name])
         self.active = any(self.by_kind.values())
+        """Whether there is any property of a local state, packet or step to evaluate."""
         self.by_name = {property_name(item): item for item in properties}
         self.global_monitor = GlobalMonitor(decoder, properties, bits)
         if any(map(depends_on_delivery_order, properties)):
@@ -236,7 +243,7 @@ class PropertyMonitor:
         self._locals = 0
         self._packets = 1
         self._joint_steps = 0
-        self._checked_steps = 0
+        self._checked_steps = 0  # the evidence for properties of steps
 
     def _evaluate(self, kind: str, values: LazyValues, key: dict[str, Any]) -> int:
         """Return the flags that the properties of one kind set; `key` has a number for each of the `values`."""

@@ -6,6 +6,11 @@ and no restart can follow; it is dropped. docs/internals/reduction.md has the ar
 
 For example, P sends a message again, and Q will ignore it whenever it arrives. The full search has states with and
 without that packet in transit, for every later state of the others. Here the successor of P's step already lacks it.
+
+A `row` is a state vector: the *local state* (model state and causal past) of each process, and from index `head` on the
+packets in transit, padded with zeros. A `step` is the index of a cached reaction of one process in `space.steps`,
+negative if the packet must wait or the reaction is not computed yet. A receipt is UNSTABLE if an earlier search has
+shown that the packet would have an effect if it came later. The process `rules.watched` absorbs nothing.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -87,6 +92,7 @@ def is_reply_void(space: SpaceTables, search: ReducedTables, row: Int32s, step: 
 def absorb(space: SpaceTables, search: ReducedTables, row: Int32s) -> bool:
     """Drop the dead packets of `row`, and take idle receipts until none is enabled. Return False if one is missing."""
     system, packets, rules = space.system, space.packets, search.rules
+    # `blocked_channel` is the FIFO channel whose further packets wait behind one that stays in transit.
     index, blocked_channel, replies, all_computed = system.head, -1, 0, True
     while index < len(row) and row[index] != 0:
         packet = row[index]
@@ -104,6 +110,7 @@ def absorb(space: SpaceTables, search: ReducedTables, row: Int32s) -> bool:
             step >= 0 and process != rules.watched and is_absorbable(space, search, local, step, rules.max_replies)
         )
         if is_idle and space.steps.length[step] > 0 and may_crash(space, row):
+            # A crash could come before this receipt and prevent its reply.
             is_idle, is_known = is_reply_void(space, search, row, step)
             all_computed = all_computed and is_known
         if not is_idle:

@@ -8,6 +8,10 @@ An *idle* receipt leaves its local state unchanged, and transmits at most one pa
 packet has an idle receipt with the same reply in each local state that the search's steps can lead to from there.
 Such a later state may never meet the packet in a run, so a failure of the model on it is not reported: it only makes
 the receipt unstable, and the next round of the search finds out.
+
+A *local state* is one process's model state with its causal past. Local states, packets and steps are numbers. `uses`
+records for each step how the search has used it (`how`), its local state before (`local`) and `after`, and its received
+`packet`. Start at `mark_unstable_receipts`.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -65,6 +69,7 @@ def find_receipts(space: StateSpace, locals_: Array, packets: Array) -> Array:
 
 
 def _look_up(table: IntMap, first: Array, second: Array) -> Array:
+    """Return the value of `table` for each pair of entries of two parallel arrays; NOT_COMPUTED if it has none."""
     values = np.full(len(first), NOT_COMPUTED, np.int64)
     look_up_pairs(first.astype(np.int64), second.astype(np.int64), table, values)
     return values
@@ -188,7 +193,10 @@ def _list_marks(space: StateSpace) -> set[int]:
 
 
 def _is_harmless(space: StateSpace, model: int, copy: int, executed: set[int]) -> bool:
-    """Return whether a model state takes a packet without a change, a failure, or a label outside `executed`."""
+    """Return whether a model state takes a packet (`copy`) without a change, a failure, or new coverage.
+
+    `executed` is from `_list_marks`. A call that no run makes must not add to the statements reported as run.
+    """
     with space.calls.marks_apart():
         try:
             steps = space.run_model_receive(model, copy)

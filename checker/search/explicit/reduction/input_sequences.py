@@ -6,6 +6,9 @@ that it is given, and a `Node` stands for its state after some inputs.
 A reduced search (`reduced_search`) in which this process absorbs nothing has a path for each such sequence. An edge of
 its graph is *own* if it is a step of this process. All other edges are hidden by the subset construction, like the
 empty moves of an automaton: if the paths are "Q sends, P gets x" and "R sends, P gets y", P's inputs are x or y.
+
+`program_reduction` searches a guess of how the program behaves, and tests that guess by running the real program on
+these sequences. The automaton is returned as `Continuations`: each next input, with the continuations after it.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -44,6 +47,7 @@ def find_input_sequences(space: StateSpace, process: int, watch: LimitMonitor) -
     search.run()
     if not search.complete:
         raise Aborted
+    # The edges of the state graph, as parallel arrays. `step` is the cached reaction of the process that moves.
     source, unsorted_target, step = (column[: int(search.edges.size[0])] for column in search.edges[:-1])
     is_own = (step >= 0) & (space.pasts.owner[space.locals.past[search.uses.local[step]]] == process)
 

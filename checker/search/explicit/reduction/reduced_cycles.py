@@ -1,7 +1,14 @@
-"""The cycle condition of the reduced search: it rules out fair cycles on which a message stays undelivered.
+"""The cycle condition of partial-order reduction: it rules out fair cycles on which a message stays undelivered.
 
-Such a run of the full system stays, in the end, within one strongly connected component of the reduced graph. Both
-tests here are necessary conditions for it. If neither rules it out, the full search decides Delivery.
+The reduced search omits steps, so it cannot build such a cycle itself. But a run of the full system that goes round one
+stays, in the end, within one strongly connected component of the reduced graph. So there are two necessary conditions:
+the cheap `may_have_cycle` looks only at the steps of single processes, and `has_fair_component` at the graph. If
+neither rules the cycle out, the full search decides the property Delivery.
+
+A cycle is *fair* if it takes every obligation (`duty`) that stays enabled on it: the receipt of a packet, or an
+internal step that is not optional. A *local step* is one process's cached reaction to an event, an index into
+`space.steps`. For each, `uses` says whether the search has used it (`how`), its local state before (`local`) and
+`after`, and the `packet` that it receives (0: none).
 """
 
 from __future__ import annotations
@@ -31,8 +38,9 @@ def may_have_cycle(space: StateSpace, uses: StepUses) -> bool:
         moves = before != after
         # The indices in `local_packets` of the packets of all these steps.
         items = np.repeat(table.first[steps] - np.cumsum(lengths) + lengths, lengths) + np.arange(lengths.sum())
-        is_fed = (uses.packet[steps] == 0) | np.isin(uses.packet[steps], space.local_packets.items[items])
-        is_kept = is_fed & (~moves | (np.isin(before, after[moves]) & np.isin(after, before[moves])))
+        # Keep a step if a kept step transmits its packet, and kept steps lead to its start and on from its end.
+        has_packet = (uses.packet[steps] == 0) | np.isin(uses.packet[steps], space.local_packets.items[items])
+        is_kept = has_packet & (~moves | (np.isin(before, after[moves]) & np.isin(after, before[moves])))
         if is_kept.all():
             return True
         steps = steps[is_kept]
@@ -45,13 +53,14 @@ def is_acyclic(space: StateSpace) -> bool:
         return False
     size, known = int(space.steps.size[0]), space.known_steps
     uses = StepUses._make((*np.zeros((3, size), np.int32), space.steps.next[:size], space.steps.size))
+    # Fill `uses` as if every computed receipt and internal step had been taken. Sends lie on no cycle.
     receipts = (known.keys != 0) & (known.values >= 0)
     keys, internal = known.keys[receipts].astype(np.int64), space.locals.internal[: space.locals.size[0]]
     movers = np.flatnonzero(internal >= 0)
     steps = np.concatenate([known.values[receipts], internal[movers]])
     before = np.concatenate([(keys >> 32) - 1, movers])  # see `pair_key`
     packets = np.concatenate([keys & 0xFFFFFFFF, np.zeros_like(movers)])
-    while len(steps):
+    while len(steps):  # the first alternative of each call, then the second, and so on
         uses.how[steps], uses.local[steps], uses.packet[steps] = TAKEN, before, packets
         more = space.steps.alternative[steps] >= 0
         steps, before, packets = steps[more] + 1, before[more], packets[more]
@@ -66,7 +75,8 @@ def has_fair_component(space: StateSpace, uses: StepUses, edges: StepEdges, stat
     _, component = find_strong_components(states, source, target)
     local, packet = uses.local[step], uses.packet[step]
     first = space.locals.internal[local]
-    # the alternatives of a call have consecutive numbers
+    # A step is internal if it belongs to the same call as `first`, the first internal step of its local state. The
+    # alternatives of a call have consecutive numbers, so both then come before the same entry of `last`.
     last = np.flatnonzero(space.steps.alternative[: int(space.steps.size[0])] < 0)
     is_internal = (first >= 0) & (np.searchsorted(last, first) == np.searchsorted(last, step))
     is_forced = is_internal & (space.steps.flags[step] & OPTIONAL == 0)

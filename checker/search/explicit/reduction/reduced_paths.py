@@ -1,7 +1,16 @@
-"""Turns a path of the reduced search into a run of the full system, by putting back the steps that it omits.
+"""Turns a path of the reduced search into a run of the full system, so that a counterexample can be replayed.
 
-These are the receipts that were absorbed, the duplicates and losses that were deferred, and the crashes that were taken
-together with the step that they cut short. The run also keeps the dead packets, which the reduced states have dropped.
+The partial-order reduction leaves three kinds of steps out of its paths, and `FullRun` puts them back:
+
+- *absorbed* receipts, which change nothing at their process, such as that of a repeated acknowledgement;
+- *deferred* faults: a packet is duplicated only together with its receipt, and lost only where that matters;
+- a crash in the middle of a step, which is one transition with that step and *cuts* off some of its packets.
+
+The full run also keeps the *dead* packets, those to a process that has crashed for good, which reduced states drop.
+
+An *action* numbers a transition: `place * MAX_ALTERNATIVES + alternative`. The place says what happens: in ascending
+order a send, an internal step, a crash, or the RECEIPT, DUPLICATION or LOSS of the k-th packet in transit. The
+alternative says which of the model's reactions is taken.
 """
 
 from __future__ import annotations
@@ -19,8 +28,8 @@ class ReducedStep(NamedTuple):
     """A transition of the reduced graph (see `ReducedStates`), with the packets that are in transit after it."""
 
     action: int
-    cut: int
-    packets: Counter[int]
+    cut: int  # the bit mask of the step's packets that a crash cuts off; 0 if there is no such crash
+    packets: Counter[int]  # how often each packet is in transit
 
 
 class FullRun:
@@ -36,6 +45,7 @@ class FullRun:
         """Take an action of the reduced graph; with a `cut`, also the crash that cuts off these packets of it."""
         place, alternative = divmod(action, MAX_ALTERNATIVES)
         if place >= self._places.packet:
+            # The action counts only the packets that are not dead, but the full state vector has all.
             rank, offset = divmod(place - self._places.packet, PLACES_PER_PACKET)
             index, packet = self._list_live_packets()[rank]
             process = int(self._space.packets.to[packet])
@@ -71,6 +81,7 @@ class FullRun:
         self.row = self._search.successor(self.row, self.actions[-1])
 
     def _place_of(self, index: int, offset: int) -> int:
+        """Return the place of the RECEIPT, DUPLICATION or LOSS (`offset`) of the packet in transit with this index."""
         return self._places.packet + PLACES_PER_PACKET * index + offset
 
     def _list_live_packets(self) -> list[tuple[int, int]]:

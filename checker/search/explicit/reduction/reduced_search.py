@@ -77,7 +77,11 @@ def count_allowed_replies(system: SystemConfig) -> int:
 
 
 class ProbingSearch(BreadthFirstSearch):
-    """A full search whose limit on states applies only once it has met something that the reduction could save."""
+    """A full search that tells the caller whether the reduction is worth trying.
+
+    Its limit on states applies only once it has met something that the reduction could save. So it either finishes, or
+    stops at a small limit, and the caller then starts a `ReducedSearch`.
+    """
 
     def run(self) -> None:
         """Search until all states are explored, a limit is reached or every property is violated."""
@@ -107,6 +111,10 @@ class ReducedSearch(Search):
 
     `returns` says that a fair cycle with an undelivered message is not ruled out. `watched` is a process whose receipts
     are never absorbed, or -1; `recorded` says which transitions are kept in `edges`.
+
+    A round fills `stored` with its states, and `uses` with how it has used each *local step* (one process's cached
+    reaction to an event). `rules` has its settings for the compiled code. `max_replies` is the most packets that an
+    absorbed receipt may transmit; -1 absorbs nothing.
     """
 
     returns = False
@@ -121,6 +129,7 @@ class ReducedSearch(Search):
         )
         self._paths: dict[int, list[ReducedStep]] = {}
         """For each violated bit: the path to the state in which it, or a step from which, is violated."""
+        # The bit of the property Agreement; 0 if it is not checked.
         self._agreement = sum(bit for bit, item in self.monitor.global_monitor.items.items() if item == "Agreement")
         self._liveness = sum(self.wanted) & (DEADLOCK | self._agreement)  # DEADLOCK is the bit of Delivery
         self.max_replies = count_allowed_replies(self.space.system)
@@ -184,12 +193,14 @@ class ReducedSearch(Search):
         return True
 
     def _has_reduced(self) -> bool:
+        """Return whether this round saves anything over the full search so far."""
         return defers_faults(self.space.system) or bool(np.any(self.uses.how & ABSORBED))
 
     def _expand_block(self, waiting: Array) -> bool:
         """Expand these states, and compute the local steps that they need. Return False if that was stopped."""
         space = self.space
         while len(waiting):
+            # The kernel cannot allocate: reserve room for all that it may store, and give it fresh buffers.
             most_successors = self.max_successors + space.max_packets * space.model.max_alternatives
             # Any step may be cut short in many ways. Few are, so the kernel gets room for one such state only.
             worst_case = most_successors << space.model.max_transmitted if space.system.partial_sends else 0
@@ -212,6 +223,7 @@ class ReducedSearch(Search):
             expand_reduced(space.kernel_tables, tables, waiting)
             self.states, self.transitions = int(self.stored.size[0]), int(self.rules.transitions[0])
             self._collect_paths(found)
+            # The states that lacked a local step or room are expanded again, once the model has been called.
             waiting = missing.rows[: missing.row_count[0]]
             if self.rules.is_endless[0] or (len(waiting) and not self.compute_missing(missing)):
                 return False
@@ -225,7 +237,11 @@ class ReducedSearch(Search):
         self.uses.after[new] = self.space.settle(self.space.steps.next[new].copy())
 
     def multiplicities(self, table: str) -> Array:
-        """Leave out the local states that remember their last packets: only counterexamples have reached those."""
+        """Return 1 for each reached entry of the table `locals` or `packets`, else 0.
+
+        Local states that remember the packets of their last step, for a crash to cut off, are left out: only the
+        replays of counterexamples have reached those.
+        """
         reached = super().multiplicities(table).copy()
         if table == "locals":
             numbers = np.flatnonzero(reached).astype(np.int32)

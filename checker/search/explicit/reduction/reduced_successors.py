@@ -1,14 +1,21 @@
-"""Kernels of the reduced search: they expand a state, and absorb the idle packets of each successor (`absorption`).
+"""Kernels (compiled functions) that compute the successors of a state under partial-order reduction.
 
 `expand_reduced` is the entry point: it lists a state's enabled actions (`list_moves`), and takes them (`take_moves`).
+In each successor it *absorbs* the packets whose receipt changes nothing: it receives them at once (`absorption`).
 Faults are taken only where they matter; docs/internals/reduction.md has the argument.
 
-- A packet is lost only to unblock its queue or to make a state stuck.
+- A packet is lost only to unblock its FIFO queue or to make a state stuck.
 - On an unordered channel a packet is duplicated only as it is received: the action that duplicates it also receives it.
-- A crash that cuts a step short follows that step at once, in the same transition. So the stored local states need not
-  remember the packets of their last step (`StepUses.after`).
+- A crash that cuts a step short follows that step at once, in the same transition. `cut` is the bit mask of the step's
+  packets that are never transmitted. So the stored local states need not remember the packets of their last step
+  (`StepUses.after`).
 
-Otherwise, state vectors (`row`), actions and tables are those of `successors`.
+A `row` is a state vector: the local state of each process, and from index `head` on the `count` packets in transit.
+`number` is its index in `search.states`. A `step` is the index of one process's cached reaction in `space.steps`; if it
+is not cached, it is listed in `search.missing`, and the state is expanded again after Python has called the model. An
+`action` is `place * MAX_ALTERNATIVES + alternative`: the place says what happens, such as the receipt of the second
+packet, and the alternative which of the model's reactions is taken. A *move* is all alternatives of a place. For the
+k-th packet, `scratch.status[k]` is the step that receives it, and `scratch.allowed[k]` whether that is enabled.
 """
 
 # mypy: disable-error-code="no-any-return"

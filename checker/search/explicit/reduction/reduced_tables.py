@@ -1,4 +1,12 @@
-"""The tables that the kernels of the reduced search (`reduced_search`) read and write."""
+"""The tables that the compiled code of the partial-order reduction (`reduced_search`) reads and writes.
+
+That search saves states by *absorbing* a receipt that is *idle*, such as that of a repeated acknowledgement: the
+receipt leaves its process unchanged, so it is taken at once, and no other moment is tried.
+
+A table is a named tuple of parallel arrays, of which the first `size[0]` entries are in use; "(1)" marks another array
+of one element, which a kernel can update. A *local step* is one process's cached reaction to an event, and a *local
+state* that process's state. Both are given by their numbers. An *action* is the number of a transition.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +19,7 @@ from ..storage.step_tables import MissingSteps
 TAKEN, ABSORBED, UNSTABLE = 1, 2, 4
 """The bits of `StepUses.how`. An UNSTABLE step is idle, but its packet may have an effect in a later local state."""
 NO_EDGES, UNDELIVERED_EDGES, ALL_EDGES = range(3)
+"""Which transitions are recorded: none, those from states with an undelivered message, or all."""
 NO_STEP = -1
 
 
@@ -20,12 +29,12 @@ class ReducedStates(NamedTuple):
     If `cut` is not 0, the acting process has then crashed at once, and it is the mask of the packets that were cut off.
     """
 
-    row: Int32s
+    row: Int32s  # the state vector: the local states, then the packets in transit
     parent: Int32s
     action: Int32s
     cut: Int32s
-    hash: Words
-    table: Int32s
+    hash: Words  # of the state vector
+    table: Int32s  # the hash index, by open addressing: a state's number + 1, or 0 for a free slot
     size: Int64s
 
 
@@ -35,7 +44,7 @@ class StepUses(NamedTuple):
     `after` is the local state to which the step leads, without the packets that a crash could cut off.
     """
 
-    how: Bytes
+    how: Bytes  # TAKEN as a transition, ABSORBED, and UNSTABLE
     local: Int32s
     packet: Int32s
     after: Int32s
@@ -64,9 +73,9 @@ class ReductionRules(NamedTuple):
 
 
 class Moves(NamedTuple):
-    """The enabled actions of one state. A *move* stands for all alternatives at one place."""
+    """The enabled actions of one state. A *move* is one event with all the model's alternative reactions to it."""
 
-    place: Int64s  # see `actions`
+    place: Int64s  # what happens, such as "the second packet is lost"; numbered by `actions`
     step: Int64s  # its first local step, or NO_STEP
     process: Int64s  # the process that takes this step
     packet_index: Int64s  # the index of its packet among those in transit, or NO_PACKET
@@ -81,8 +90,8 @@ class ReducedTables(NamedTuple):
     states: ReducedStates
     edges: StepEdges
     uses: StepUses
-    missing: MissingSteps
-    found: FirstViolations
+    missing: MissingSteps  # the local steps for which Python must still call the model
+    found: FirstViolations  # the first violation of each property
     scratch: Scratch
     moves: Moves  # scratch space
     last_start: int  # no state is expanded once more states than this are stored: its successors might not fit

@@ -44,7 +44,9 @@ PADDING = 128
 class BlockBuffers:
     """The buffers of `count` parts with up to `rows` states each.
 
-    The successors of part i lie in the common `successors`, from index `starts[i]` on. `claims` is for `visited`.
+    The successors of part i lie in the common `successors`, from index `starts[i]` on. A state has at most `fanout`
+    successors, each a vector of `width` integers. In `claims`, `visited` notes the slot of its hash index that each
+    successor has taken.
     """
 
     def __init__(self, search: Search, count: int, rows: int) -> None:
@@ -87,13 +89,17 @@ class BlockBuffers:
 
 
 class BlockSearch(Search):
-    """A search that expands blocks of states on `threads`. State 2 i of a block is `even[i]`, and 2 i + 1 `odd[i]`."""
+    """A search that expands blocks of states on `threads`.
+
+    The state vectors of a level lie in two arrays, so that two threads can fill them at once: state number 2 i is
+    `even[i]`, and 2 i + 1 is `odd[i]`.
+    """
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self.workers = (self.new_buffers(1),)
         self.threads = ThreadPool(self.watch.limits.worker_count)
-        self._is_parallel = False
+        self._is_parallel = False  # whether the current block is large enough for several threads
         self.buffers = BlockBuffers(self, 2, 32)
 
     def is_large(self, level: int) -> bool:

@@ -4,13 +4,15 @@ If every step adds an event to a causal past, all runs to a state have the same 
 Duplicates then occur only within a level, so only two levels stay in memory. For older states the search stores just
 the parent and the action, to rebuild counterexamples. With signals, buffers or faults it stores all states.
 
-One bit of a state's hash assigns it to one of two halves of its level. The threads expand a block of states (`blocks`),
-and insert its successors into the halves (`visited`) while the main thread computes the local steps that were missing.
+A state is a vector of integers (`row`). One bit of its hash assigns it to one of two *halves* of its level. The threads
+expand a *block* of states, each thread some *parts* of it (`blocks`), and insert the successors into the halves
+(`visited`). They use cached *local steps*, the reactions of single processes to a send or a packet. Meanwhile the main
+thread calls the Python model for the local steps that were *missing* from the cache.
 
 A state with missing steps waits. In a small level it is expanded again at once. In a large one, the worker processes
 call the model for it while the threads expand the next block, and it joins the block after that.
 
-A *local step* is one process's reaction to a send or a packet. An *action* is the number of a transition.
+An *action* is the number of a transition.
 """
 
 from __future__ import annotations
@@ -61,6 +63,7 @@ class Insertion:
         self._counts = np.zeros((2, shards + 1, parts), np.int64)
         """For each half, shard and part of the block: the number of new states."""
         self._deferred = np.zeros((2, shards + 1), np.int64)
+        """For each half and shard: the number of successors left to the extra shard."""
 
     def list_phases(self) -> list[Phase]:
         """Return the phases, which run one after another; the tasks of one phase may run at the same time.
@@ -186,7 +189,7 @@ class BreadthFirstSearch(BlockSearch):
             self.next_level = [self._allocate_half(len(numbers), recycler) for recycler in self._recyclers]
         else:
             self.next_level = self.level
-        self._states_before = self.states if self.space.graded else 0
+        self._states_before = self.states if self.space.graded else 0  # those of levels that are no longer stored
         if self.is_large(len(numbers)):
             numbers.sort(kind="stable")  # states that were found together need the same table entries
             return self._expand_large_level(numbers)

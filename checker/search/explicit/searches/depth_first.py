@@ -3,6 +3,9 @@
 It reaches complete runs early, which helps when a bound is too large. Its counterexamples need not be shortest.
 
 A *state vector* is a global state as integers, and an *action* is the number of a transition.
+
+The loop is compiled (`expand_depth_first`) and uses cached reactions of the Python model. It returns here after a block
+of states, so that the limits are checked, or when a reaction is `missing`, which `compute_missing` then adds.
 """
 
 from __future__ import annotations
@@ -25,10 +28,10 @@ class DepthFirstSearch(Search):
         """Search until all states are explored, a limit is reached or every property is violated."""
         self.workers = (self.new_buffers(1),)
         self.rows = self.new_initial_store()
-        self.depths = np.zeros(0, np.int32)
+        self.depths = np.zeros(0, np.int32)  # for each state: the length of the run by which it was found
         numbers, size = np.zeros(1, np.int64), np.ones(1, np.int64)  # the initial state has the number 0
         stack = DepthFirstStack(numbers, size, self.depths, np.zeros(1, np.int64), np.zeros(1, np.int64))
-        checked = 0
+        checked = 0  # the states below this number have had their global properties checked
         while stack.size[0] > 0:
             budget = self._expansion_budget()
             max_new = budget * self.max_successors
@@ -64,6 +67,7 @@ class DepthFirstSearch(Search):
         self.rows = widen_rows(self.rows, len(self.initial))
 
     def _expansion_budget(self) -> int:
+        """Return how many states to expand next: fewer near the limit on states, to limit the overshoot."""
         if self.watch.limits.states is None:
             return BLOCK_SIZE
         return max(1, min(BLOCK_SIZE, (self.watch.limits.states - self.states) // self.max_successors))
@@ -83,5 +87,6 @@ class DepthFirstSearch(Search):
         """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
         if self.space.graded:
             return None
+        # `find` takes two stores, and numbers entry i of the first 2 i. Here the second is empty.
         found = find(self, [self.rows, self.new_store(0)], False)
         return found and (self._actions_to(found.start >> 1), found.actions)

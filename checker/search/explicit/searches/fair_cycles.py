@@ -326,7 +326,11 @@ def _is_fair(graph: MultiDiGraph, cycle: list[GraphEdge], enabled: dict[int, set
 
 
 def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lasso | None:
-    """Return a fair cycle in a livelock that violates SendProgress, or None. The arguments are as for `find_lasso`."""
+    """Return a fair cycle on which the model refuses one send for ever, which violates SendProgress; else None.
+
+    The arguments are as for `find_lasso`. A component does not count if it is stuck only because the scenario (a script
+    of sends and arrivals) holds back a packet.
+    """
     numbers, rows, refused = _find_livelock_candidates(search, halves)
     if not len(rows):
         return None
@@ -335,6 +339,7 @@ def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lass
         return None
     graph = _find_components(numbers, edges)
     component = graph.component
+    # For each component: the sends that all its states refuse, as packed bits.
     always_refused = np.full((component.max() + 1, refused.shape[1]), 0xFF, np.uint8)
     np.bitwise_and.at(always_refused, component, refused)
     is_livelock = np.asarray(always_refused.any(axis=1))
@@ -351,6 +356,7 @@ def _check_limits(search: Search) -> None:
 
 
 def _find_livelock_candidates(search: Search, halves: list[StateStore]) -> LivelockCandidates:
+    """Scan all stored states, block by block, for those that could lie in a livelock."""
     blocks = []
     for half, stored in enumerate(halves):
         for begin in range(0, int(stored.size[0]), search.block):

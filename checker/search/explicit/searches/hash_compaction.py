@@ -1,13 +1,15 @@
-"""Breadth-first search that keeps only fingerprints of states in memory (hash compaction).
+"""Breadth-first search that keeps only fingerprints of states in memory (hash compaction), to fit larger bounds.
 
-The state vectors of the current and the next level are in temporary files (`RowFile`), and so are each state's parent
-and action. Memory holds the interned objects and the fingerprints: of one level if the state graph is graded (see
-`breadth_first`), else of all states. Without the state vectors, the search cannot look for cycles. It knows that there
-are none if no step leads to the same or an earlier level.
+A *fingerprint* is a 64-bit hash of a state's integer vector. Its top bit assigns the state to one of two *halves* of
+its level, which two threads fill. The vectors of the current and the next level are in temporary files (`RowFile`), and
+so are each state's parent and the number of the transition from there (`action`), for counterexamples.
 
-A *fingerprint* is a 64-bit hash of a state. Its top bit assigns the state to one half of its level, as in
-`breadth_first`. In the files, each vector is preceded by the number of states that it represents. That is 1, except in
-the subclass `SymmetrySearch`, which stores one state for all that differ only in the names of processes (an *orbit*).
+Memory holds the fingerprints of all states; or of one level only if the state graph is *graded*, that is if all runs to
+a state are equally long. Without the vectors, the search cannot look for cycles. It knows that there are none if no
+step leads to the same or an earlier level.
+
+In the files, each vector is preceded by the number of states that it represents. That is 1, except in the subclass
+`SymmetrySearch`, which stores one state for all that differ only in the names of processes (an *orbit*).
 """
 
 from __future__ import annotations
@@ -178,9 +180,9 @@ class HashCompactionSearch(BlockSearch):
             width = len(self.initial) + 1
             ends = [min(place + per_half, rows.size) for place, rows in zip(begins, self.level, strict=True)]
             blocks = [rows.read(place, end, width) for rows, place, end in zip(self.level, begins, ends, strict=True)]
-            self.offsets = np.array(begins)
+            self.offsets = np.array(begins)  # for each half: where the block begins in its level
             self.rows = [np.ascontiguousarray(block[:, 1:]) for block in blocks]
-            self.sizes = [block[:, 0].astype(np.int64) for block in blocks]
+            self.sizes = [block[:, 0].astype(np.int64) for block in blocks]  # of the orbits
             waiting = np.concatenate([2 * np.arange(len(b), dtype=np.int32) + h for h, b in enumerate(blocks)])
             remaining -= len(waiting)
             if not self._expand_block(waiting):
@@ -212,7 +214,7 @@ class HashCompactionSearch(BlockSearch):
     def _expand_block(self, numbers: Array) -> bool:
         """Expand these states of the block into the next level; return False if interrupted."""
         while len(numbers):
-            self._orbits: dict[int, Array] = {}
+            self._orbits: dict[int, Array] = {}  # for each part of the block: the orbit sizes of its successors
             parts = self.expand_parts(self.rows[0], self.rows[1], numbers)
             for part in parts:
                 # Violations are reported with their numbers in the block: convert those to numbers in the level.

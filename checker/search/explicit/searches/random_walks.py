@@ -1,6 +1,8 @@
 """Random walks from the initial state, with each transition equally likely. Finding no violation proves nothing.
 
-The walk keeps only its current *state vector*, a global state as integers, and the transitions that led to it.
+This is `--search random`. A walk keeps only its current *state vector*, a global state as integers, and the numbers of
+the transitions (*actions*) that led to it. The steps are taken in compiled code (`walk_at_random`), which returns here
+at a violation, at the end of a batch, or if a reaction of the Python model is `missing` from its cache.
 """
 
 from __future__ import annotations
@@ -28,13 +30,14 @@ class RandomWalks(Search):
 
     def run(self) -> None:
         """Walk until all walks are taken, a limit is reached or every property is decided."""
+        # In a `graded` space every step is a send or the receipt of one of its packets, so every run ends.
         longest = self.space.bounds.sends + self.space.max_packets + 1 if self.space.graded else MAX_WALK_LENGTH
-        self.path = np.zeros(longest, np.int64)
-        self.length = np.zeros(1, np.int64)
-        self.random = np.array([seed_generator(self.seed)], np.uint64)
-        self.row = self.initial.copy()
+        self.path = np.zeros(longest, np.int64)  # the actions of the current walk
+        self.length = np.zeros(1, np.int64)  # how many they are; an array, so that the kernel can update it
+        self.random = np.array([seed_generator(self.seed)], np.uint64)  # the state of the generator
+        self.row = self.initial.copy()  # the current state vector
         self.workers = (self.new_buffers(1),)
-        self.paths: dict[int, list[int]] = {}
+        self.paths: dict[int, list[int]] = {}  # for the bit of each violated property: the walk to it
         walk_count = 0
         while walk_count < self.walks and not self.is_decided:
             if self._continue_walk():
@@ -49,6 +52,7 @@ class RandomWalks(Search):
     def _continue_walk(self) -> bool:
         """Continue the walk; return whether it has ended."""
         self.check_global(self.row[None], lambda _: ViolationSite(int(self.length[0]), 0, -1))
+        # Python checks the properties of whole global states, so it must then see every state.
         budget = 1 if self.monitor.global_monitor.items else STEPS_PER_BATCH
         worker = self.workers[0]
         self.reset_buffers(worker, 1)

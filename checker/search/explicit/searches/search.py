@@ -1,8 +1,14 @@
 """The base class of all explicit-state searches: buffers, first violations, and computing missing local steps.
 
-A `row` is a state vector (see `state_vectors`), and an *action* is a transition's number (see `actions`). Kernels
-(compiled functions) expand states from cached *local steps*, the reactions of single processes. If a step is not
-cached, the search calls the Python model and expands the state again. A *scenario* (`script`) prescribes the sends.
+A global state is a *state vector* (`row`): the number of each process's local state, and from index `head` on the
+packets in transit, padded with zeros. A transition is an *action*: `place * MAX_ALTERNATIVES + alternative`, where the
+*place* says what happens (a send, an internal step, a fault, a receipt), and the alternative which of the model's
+reactions is taken. Each property has one or more bits of a mask.
+
+Kernels (compiled functions) expand states from cached *local steps*, the reactions of single processes. If a step is
+*missing* from the cache, the search calls the Python model and expands the state again. A *scenario* (`script`)
+prescribes the sends, and perhaps an order of arrivals. A *progress step* is one that a fair run must take in the end if
+it stays enabled: any but a fault, an optional step or a send that no scenario prescribes.
 """
 
 from __future__ import annotations
@@ -67,7 +73,7 @@ class ViolationSite(NamedTuple):
     """The first violation of a property bit: `action` from state `row` at `depth`, or (action -1) that state."""
 
     depth: int
-    row: int
+    row: int  # the state's number in its search
     action: int
 
     @property
@@ -94,13 +100,14 @@ class Search:
         self.watch = watch
         self.wanted = wanted
         space.model.defers_failures = True
-        self.initial = space.initial_state()
+        self.initial = space.initial_state()  # the vector of the initial state; all vectors have its length
         self.violations: dict[int, ViolationSite] = {}
-        self.states = 1
+        self.states = 1  # this and the next two: the counts so far
         self.transitions = 0
         self.depth = 0
-        self.complete = False
-        self.workers: tuple[ThreadBuffers, ...] = ()
+        self.complete = False  # whether every reachable state was expanded
+        self.workers: tuple[ThreadBuffers, ...] = ()  # buffers for the kernels
+        # How many states are expanded at once.
         self.block = max(1, min(BLOCK_SIZE, BLOCK_SUCCESSORS // self.max_successors))
 
     @classmethod

@@ -250,7 +250,11 @@ def has_spontaneous_step(space: SpaceTables, row: Int32s) -> bool:
 
 @kernel
 def scenario_allows(space: SpaceTables, scratch: Scratch, row: Int32s, count: int, packet: int) -> bool:
-    """Return whether all messages that the scenario puts before this packet are delivered, held or waiting."""
+    """Return whether a scenario, a script that may prescribe an order of arrivals, lets this packet be received now.
+
+    All messages that it puts before the packet must have arrived: they are delivered, held by the process, or in
+    transit and refused. `count` is the number of packets in transit.
+    """
     packets, held = space.packets, space.held
     if packets.slot[packet] < 0:
         return True

@@ -1,4 +1,4 @@
-"""The exact set of visited states, which stores each state vector (`row`) once.
+"""The exact set of visited states: a compiled hash set that stores each global state, an integer vector (`row`), once.
 
 A slot of the open-addressing hash index holds the high half of the state's hash and its number + 1. If the halves are
 equal, the vectors are compared in full, so two different states are never confused. The high half also gives the first

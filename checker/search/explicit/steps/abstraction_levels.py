@@ -1,12 +1,14 @@
-"""Kernels that abstract causal pasts: they merge send events that differ only in details that a check does not need.
+"""Kernels (compiled functions) that abstract causal pasts, so that fewer of them are distinct.
 
-The abstraction level (`Sends.level`) says how much a past keeps about each send event:
+A *causal past* is the set of sends that a process can know of, and each send has a past of its own. Many pasts differ
+only deep inside: in what P had delivered when it sent its first message, say. The histories engine can often ignore
+that, and then has far fewer states. The abstraction level (`Sends.level`) says what a past keeps of each send event:
 
 - FULL: the event with its whole past.
 - LIGHT: only the sender, and the destinations of this message and of the sender's earlier messages.
 
-Among events that agree in the kept details, the first one represents all (`Sends.known_as`). An event is an index
-into the table `sends`, and `pasts` is the table of causal pasts (see `tables`).
+Among events that agree in the kept details, the first one *represents* all (`Sends.known_as`). An event is an index
+into the table `sends`, and `pasts.newest[past, p]` is the latest send of process p in a past.
 """
 
 # mypy: disable-error-code="no-any-return"

@@ -6,7 +6,17 @@ Pasts never change: `past_after_*` returns the number of the extended past, and 
 
 Under *semantic* order a message need only follow those that the model declares it to depend on. A past then also has a
 *timeline*, the list of its owner's events, and a dependency is a position in that list. A set of messages is a mask of
-64-bit words, in which a message's bit (*slot*) is sender * (sends per process) + number - 1. See `tables` for fields.
+64-bit words, in which a message's bit (*slot*) is sender * (sends per process) + number - 1.
+
+Pasts, send events and timelines are indices into tables of parallel arrays. To *intern* one is to look it up in its
+table's hash index (`table`: entry number + 1, or 0 if free), and to add it at index `size[0]` if it is new. A past has:
+
+- `owner`, its process, and `own`, the mask of the messages delivered there;
+- `newest[p]`, the latest send event of process p that it knows (0: none);
+- `known[d]`, the mask of its messages to d, and `cover[d]`, those of them that precede another one to d.
+
+A send event has the sender's `past` before it, the mask `before` of the messages that it must follow, and `earlier`,
+the number of sends before the sender's last restart. `known_as` is the event that stands for it in pasts.
 """
 
 # mypy: disable-error-code="no-any-return"

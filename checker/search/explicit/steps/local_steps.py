@@ -11,6 +11,12 @@ possible reaction of the model. A *held* message is received but not delivered. 
 Most arguments are numbers of table entries. `local` is the local state before the step, and `past` its causal past as
 far as the step has extended it. `current` is the send event of the message that is sent or received (0: none), and
 `incoming` the list of further messages that the received packet carries. `kind` is SENDING, RECEIVING or INTERNAL.
+
+A *local state* is a model state with its past and its held messages. A `copy` is a packet as the model sees it, without
+a past. `depends` matters for *semantic* order, in which the model says on which earlier event of its process a step
+depends; the past then lists these events in a *timeline*. *Facts* are what the property Minimality checks. With
+*partial sends*, a crash may *cut off* packets of the last step, which the list of held messages then keeps in its
+*tail*.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -312,12 +318,14 @@ def build_step(
         past = past_after_send(space, past, current)
     elif kind == INTERNAL and depends >= 0:
         past = past_after_internal(space, past, depends)
+    # The step's effects: its deliveries, its packets, and the messages that the process holds afterwards.
     past, flags = apply_deliveries(space, model, local, past, current, incoming, kind, answer, depends)
     first_packet = space.local_packets.size[0]
     flags |= add_packets(space, model, local, past, current, incoming, answer)
     arrived = current if arrives_in_step(space, model, owner, current, kind, answer) else 0
     items = held_after_step(space, model, local, past, current, incoming, arrived, first_packet)
     first_new = locals.size[0]
+    # The properties of the resulting local state are checked only if it is new.
     new = intern_local(space, answers.rows[answer, STATE], past, items, locals.earlier[local])
     if new >= first_new:
         if rules.judge_facts:

@@ -4,6 +4,10 @@ Building a step mostly waits for memory, and each address depends on the load be
 past, the past to a slot of a hash index, and the slot to the entries that are compared. So each of these stages runs
 further ahead than the next. The slots are predicted for the usual steps: a receipt that delivers just its message, and
 a send that is new and delivers nothing. A wrong prediction costs a useless load.
+
+`work` is the batch of steps to build, with one *entry* for each: a `local` state (a model state with its causal
+`past`), the send `event` of the received message (0 for a send), and the model's cached `answer`. All are indices into
+tables of arrays. `prefetch(array, index)` is the processor's hint to load that element. Start at `prefetch_entries`.
 """
 
 # mypy: disable-error-code="no-any-return"

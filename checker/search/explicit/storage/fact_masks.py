@@ -1,7 +1,11 @@
-"""Stores the facts that each model state and copy asserts as bit masks, with which the kernels check Minimality.
+"""Stores the facts that each model state and packet asserts as bit masks, for the check of the property Minimality.
 
-A *fact* says that a message must still reach a destination. The facts of one value travel from a worker process as one
-integer. Its 64-bit words are the masks of messages for each destination in turn, and then `FactMasks.strange`.
+A *fact* says that a message must still reach a destination. A model lists the facts that a state or a packet (`copy`)
+of it stands for, and Minimality demands that they are exactly those that causal order needs. Compiled code compares
+them, so each value gets one mask of messages for each destination (`asserted`), and a code for trouble (`strange`).
+
+The facts of one value travel from a worker process as one *packed* integer. Its 64-bit words are the masks for each
+destination in turn, and then that code.
 """
 
 from __future__ import annotations
@@ -27,7 +31,7 @@ class FactStore:
     def __init__(self, bounds: Bounds, words: int) -> None:
         """`words` is the number of 64-bit words in a mask of messages."""
         self._processes, self._per_process, self._words = bounds.processes, bounds.per_process, words
-        self._strange_shift = 64 * words * bounds.processes
+        self._strange_shift = 64 * words * bounds.processes  # the bit of a packed integer at which the code begins
         self.of_states, self.of_copies = self._new_masks(), self._new_masks()
         self._append(self.of_states, [self.pack(())])  # a crashed process asserts nothing
 

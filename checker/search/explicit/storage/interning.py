@@ -1,7 +1,14 @@
-"""Kernels that intern local states, packets, held messages and joint states: equal contents get equal numbers.
+"""Kernels (compiled functions) that intern the parts of a global state: equal contents get equal numbers.
 
-Each table (see `tables`) has an open-addressing hash index `table`, which stores entry numbers plus 1. A *held* message
-is received but not yet delivered. A *joint state* combines one local state of each process.
+The search can then store and compare a state as a short vector of integers. Each kind of object has a table of parallel
+arrays with `size[0]` entries, and an open-addressing hash index `table`, which stores entry numbers plus 1. Each
+`intern_*` kernel probes that index, and appends an entry if it finds none; the caller has reserved the room.
+
+- A *local state* is the state of the user's model at one process, its causal past, the messages that it *holds*
+  (received but not yet delivered), and the number of its sends before its last restart (`earlier`).
+- The held messages are a linked list of send events (`event`, `rest`); 0 is the empty list.
+- A *packet* is the model's own packet (`copy`) with the send event of its message.
+- A *joint state* combines one local state of each process, for steps that all take together.
 """
 
 # mypy: disable-error-code="no-any-return"

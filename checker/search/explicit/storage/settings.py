@@ -1,4 +1,9 @@
-"""The settings of a search as kernels read them: bounds, channel rules and the scenario. `state_space` builds them."""
+"""The settings of a search as tuples of numbers and arrays, since compiled code (the *kernels*) cannot read objects.
+
+`state_space` builds them from the bounds, the model and the scenario. A *mask* is a set of messages as 64-bit words, in
+which each possible message has one bit, its *slot*. Processes count from 0. A *state vector* is a global state as
+integers: the state of each process, then the packets in transit.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +27,14 @@ class SystemConfig(NamedTuple):
     losses: int
     crashes: int
     restarts: int
-    direct: bool  # no buffers, relays, signals or faults
-    has_internal: bool
-    has_joint: bool
-    partial_sends: bool  # a message that only crashed processes know need not be delivered
-    places: ActionPlaces
-    checks_queued: bool = False  # NoNeedlessDelay is checked, also on the packets that a queue holds back
-    reports_recoveries: bool = False  # the model has `recover`, and labels whose executions are counted
+    direct: bool  # there are no faults, and the model has no buffers, relays or control messages
+    has_internal: bool  # a process may take steps by itself
+    has_joint: bool  # the model has steps that change all processes at once
+    # A crash may cut a multicast short; a message that only crashed processes know need not be delivered.
+    partial_sends: bool
+    places: ActionPlaces  # how the transitions of a state are numbered
+    checks_queued: bool = False  # also the packets behind the head of a queue are checked for needless delay
+    reports_recoveries: bool = False  # the model has `recover`, and its executed statements are counted
 
 
 class ScenarioMasks(NamedTuple):
@@ -41,12 +47,12 @@ class ScenarioMasks(NamedTuple):
 
 
 class StepRules(NamedTuple):
-    """The settings needed to build a local step."""
+    """The settings needed to build a *local step*: one process's reaction to an event, with its causal past."""
 
     dest_bits: Words  # each destination set as a bit mask
     per_process: int  # the most messages of one sender
-    judge_facts: bool  # whether to check Minimality
-    has_internal: bool
+    judge_facts: bool  # whether to check Minimality: that states and packets hold no more or less than needed
+    has_internal: bool  # as in `SystemConfig`
     takes_own: bool  # a sender receives its own copy within the send
     error: Int64s  # (2): the code (see `local_steps`) and the process of a model error; code 0 for none
     checks_fifo: bool = False  # whether to check FifoOrder

@@ -1,7 +1,12 @@
-"""The tables through which a local step comes about. `tables` explains the conventions.
+"""The tables through which the compiled search gets the reactions of the Python model.
 
-A search lists the steps that it lacks in `MissingSteps`. Python calls the model for them, and stores the results in
-`ModelTables`. The kernels of `local_steps` then build the steps of a `StepBatch`.
+A *local step* is one process's reaction to a send, a packet or an internal event. A search lists the steps that it
+lacks in `MissingSteps`. Python calls the model for them, and stores the results in `ModelTables`; a call may return
+several *alternatives*. The kernels of `local_steps` then check these results and build the steps of a `StepBatch`.
+
+A table is a named tuple of parallel arrays. Counts and `size` are arrays of one element, which compiled code can
+update. Objects are given by their numbers: a *local state* is a model state with its causal past, a *copy* is a packet
+as the model sees it, without a past, and a *signal* is a copy without a message. A *joint step* changes all processes.
 """
 
 from __future__ import annotations
@@ -38,19 +43,20 @@ class Copies(NamedTuple):
 
 
 class ProtocolTables(NamedTuple):
-    """The settings and side tables with which local steps are built. See `protocol_tables`.
+    """The settings and side tables for features that few models use. Arrays of unused features are empty.
 
-    Arrays of unused features are empty.
+    A packet may *carry* further messages in its control information, which the receiver *stores* to deliver or forward
+    them later. `protocol_tables` has the details.
     """
 
     forwards: bool  # whether stored and carried messages are tracked
-    partial_sends: bool
-    recovers: bool
+    partial_sends: bool  # whether a crash may cut off packets of the last step
+    recovers: bool  # whether part of a model state survives a crash
     kinds: Int32s  # for each alternative in `CallResults`: ATOMIC, RAISES and OPTIONAL; 0 beyond its end
     first_named: Int32s  # for each copy, and one more: where its messages begin in `named`
     named: Int32s  # the messages in the control information of the copies
     carried: Int32s  # for each packet: the list of the send events that it carries
-    notices: Int32s  # (n): the copies by which each process is told that this one has crashed
+    notices: Int32s  # [p, q]: the copy by which q is told that p has crashed
     events: Int64s  # scratch space
     delivers_stored: Int64s  # (1): set once a step delivers a stored or carried message
 
@@ -63,8 +69,8 @@ class ModelTables(NamedTuple):
     copied: Pool  # the copies that alternatives transmit
     messages: Messages
     copies: Copies
-    state_facts: FactMasks  # for each model state
-    packet_facts: FactMasks  # for each copy
+    state_facts: FactMasks  # for each model state: which messages it says must still reach whom
+    packet_facts: FactMasks  # the same for each copy
     protocol: ProtocolTables
 
 
@@ -78,4 +84,4 @@ class StepBatch(NamedTuple):
     answer: Int64s  # the call's first alternative in `CallResults`, or -1
     past_slot: Int64s  # scratch of `step_prefetching`: where the step's new past is predicted to be in the hash index
     local_slot: Int64s  # the same for its new local state
-    result: Int64s  # output: the first step built, WAITS or WAITS_NEEDLESSLY
+    result: Int64s  # output: the first step built; negative (WAITS, WAITS_NEEDLESSLY) if the model refuses

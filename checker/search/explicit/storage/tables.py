@@ -1,10 +1,16 @@
-"""The tables that hold the interned objects of a search, and the functions that create and grow them.
+"""The tables that hold the objects of a search as numbers, and the functions that create and grow them.
+
+The search runs in compiled functions (*kernels*). For them each object is *interned*: stored once, and then named by
+its index. A global state is a vector of local states and packets. A *local state* is the state of the user's model at
+one process with its *causal past*, the sends that the process can know of. A *local step* is one process's reaction to
+an event, of which the model may offer several *alternatives*. A *copy* is the model's packet for one destination, and a
+*signal* a control message. Under *semantic* order a message need only follow those that the model says it depends on.
 
 A table is a struct of arrays: a named tuple of parallel arrays with one entry for each object. Kernels read and fill
 the arrays; only Python enlarges them. `size[0]` is the number of entries in use. A table that is searched by content
 also has `hash` (64 bits for each entry) and a hash index `table` (open addressing: entry number + 1, or 0 if free).
 Comments give the shape of one entry: n is the number of processes, and w the number of 64-bit words in a mask with one
-bit for each possible message. A *copy* is the model's packet for one destination.
+bit for each possible message.
 """
 
 # mypy: disable-error-code="no-any-return"
@@ -89,9 +95,9 @@ class Timelines(NamedTuple):
 class Sends(NamedTuple):
     """Send events: the sender's past, the destinations and the semantic dependency. Event 0 means none."""
 
-    past: Int32s
+    past: Int32s  # the sender's past just before the send
     dests: Int32s  # number of the destination set
-    depends: Int32s  # -1 where the order is causal
+    depends: Int32s  # the event of the sender on which it depends; -1 where the order is causal
     earlier: Int32s  # messages that the sender sent before its last restart: models count from there
     sender: Int32s
     number: Int32s  # its position among the sends of its sender, from 1
@@ -138,7 +144,7 @@ class Packets(NamedTuple):
 
     event: Int32s
     copy: Int32s
-    to: Int32s
+    to: Int32s  # the receiver
     slot: Int32s  # its message's bit in a mask; -1 for a signal
     channel: Int32s  # sender * n + receiver
     flags: Int32s  # properties that this packet violates
@@ -189,7 +195,7 @@ class JointSteps(NamedTuple):
 
     next: Int32s  # (n)
     more: Int32s
-    flags: Int32s
+    flags: Int32s  # properties that the new local states violate
     size: Int64s
 
 
@@ -215,7 +221,7 @@ class Messages(NamedTuple):
     sender: Int32s
     number: Int32s
     dests: Int32s
-    tag: Int32s  # see `incarnations.tag_of`
+    tag: Int32s  # its sender's sends before the last restart; negative if the message does not tell
     size: Int64s
 
 
@@ -462,6 +468,9 @@ class Storage:
         self.joints = JointStates(ints(n), ints(), hashes(), table(), size())
         self.joint_steps = JointSteps(ints(n), ints(), ints(), size())
         self.known_steps, self.receive_cache, self.send_cache = new_map(), new_map(), new_map()
+        """The first is described in `SpaceTables`. The caches map the arguments of a model call to its row in
+        `CallResults`."""
+        # For `touch_next_pages`: tables, each with the entries that it will fill next.
         self._next_entries: list[tuple[Any, slice]] = []
 
     @property

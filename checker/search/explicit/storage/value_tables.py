@@ -1,7 +1,8 @@
 """Interns the Python values of a model (states, packets, messages): equal values get the same number.
 
-Values are compared by their *keys* (`core.value_keys`). Worker processes send only keys, so the main process numbers
-most values without ever building them.
+The compiled search works on these numbers. The values may be unhashable, like dicts, so they are compared by their
+*keys*: canonical encodings, from which `KeyCodec` can also rebuild them. Worker processes send only keys, so the main
+process numbers most values without ever building them.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ class ValueTable(Sequence[Value]):
     def __init__(self, encode: Callable[[Any], Hashable], codec: KeyCodec, keys: Sequence[Any], keeps: bool) -> None:
         """The table starts with the values of `keys`. Unless it `keeps` the values, `intern` stores only their keys."""
         self._encode, self._decode, self._keeps = encode, codec.decode, keeps
-        self.keys = list(keys)
+        self.keys = list(keys)  # by number, like `_values`
         self._values: list[Any] = [_NOT_DECODED] * len(keys)
         self._numbers = {key: number for number, key in enumerate(keys)}
 

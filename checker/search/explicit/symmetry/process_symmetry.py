@@ -1,14 +1,18 @@
 """Breadth-first search with symmetry reduction: it stores one state of each orbit.
 
-An orbit is a set of states that differ only by a permutation of processes. If model states are functions of causal
-pasts, the pasts identify a global state, and their hashes under all permutations identify its orbit
-(`symmetry_hashes`).
+An orbit is a set of states that differ only by a permutation (*renaming*) of processes, such as "1 has sent to 2" and
+"2 has sent to 1". The model's own states are opaque, and cannot be renamed. But if each is determined by its process's
+*causal past* (the sends and deliveries that it knows of), the pasts identify a global state, and their hashes under all
+permutations identify its orbit (`symmetry_hashes`).
 
 This is sound only if the model treats all processes alike. Three tests look for an exception. The first levels are
 explored in full and must be closed under permutation. Permuted calls must give permuted results throughout. At the end,
 random walks sample the unreduced states.
 
 Each stored state was really reached from a stored parent, so a counterexample needs no permutation.
+
+States are integer vectors (`rows`). A *local step* is one process's reaction to an event; the model is called for it
+when the search first finds it `missing`.
 """
 
 from __future__ import annotations
@@ -135,8 +139,9 @@ class SymmetrySearch(HashCompactionSearch):
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self.object_hashes = new_object_hashes(self.space)
+        self.object_hashes = new_object_hashes(self.space)  # of each past, send and packet, under each permutation
         self.permutations = build_permutations(self.space)
+        # The results of calls so far, with which those of renamed calls must agree.
         self.outcomes = symmetry_hashes.new_call_outcomes(len(self.permutations.process))
         self._hash_new_objects()
 
@@ -196,6 +201,7 @@ class SymmetrySearch(HashCompactionSearch):
         return found
 
     def _hash_new_objects(self) -> None:
+        """Extend `object_hashes` to all objects so far. Raises SymmetryRefused if pasts do not identify states."""
         space, hashed = self.space, self.object_hashes
         for array, needed in (
             (hashed.past, space.pasts.size), (hashed.model, space.pasts.size), (hashed.event, space.sends.size),

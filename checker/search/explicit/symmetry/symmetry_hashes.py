@@ -10,6 +10,10 @@ count as equal; `fingerprints` bounds the probability of a collision. `find_asym
 calls give permuted results, as the reduction assumes.
 
 Each kind of hash starts from a small constant of its own. Terms are added where their order must not matter.
+
+Objects are indices into tables of arrays. A *past* is what one process (its `owner`) knows: the `newest` send event of
+each process, and the bit mask `own` of its own deliveries. A *local state* is a model state with its past, and a state
+(`rows`) lists the local states and then the packets in transit. n is the number of processes.
 """
 
 # mypy: disable-error-code="no-any-return"
