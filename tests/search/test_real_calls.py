@@ -25,6 +25,7 @@ SEARCHES = {
     "directed": {"search": "directed", "runs": 30},
 }
 EXHAUSTIVE = ("states", "histories", "dfs")
+VERDICTS_WITHOUT_VIOLATION = [("states", "holds"), ("directed", "incomplete")]  # random runs prove nothing
 
 
 def count_labels(result: Any) -> dict[str, int]:
@@ -84,12 +85,12 @@ def test_the_command_prints_the_run_and_then_one_line(tmp_path: Path, capsys: py
         assert "NoFailure is violated" not in text
 
 
-@pytest.mark.slow("directed")
-@pytest.mark.parametrize("search", ["states", "directed"])
-def test_recover_counts_only_where_the_bound_allows_a_crash_and_a_restart(search: str) -> None:
+@pytest.mark.slow("directed-incomplete")
+@pytest.mark.parametrize(("search", "verdict"), VERDICTS_WITHOUT_VIOLATION)
+def test_recover_counts_only_where_the_bound_allows_a_crash_and_a_restart(search: str, verdict: str) -> None:
     options = {"processes": 2, "sends": 1, **SEARCHES[search]}
     for crashes in (1, 2):
-        assert check(f"{HOOKS}:OneRestart", crash=crashes, restart=1, **options).verdict != "violated"
+        assert check(f"{HOOKS}:OneRestart", crash=crashes, restart=1, **options).verdict == verdict
     if search == "directed":  # few random runs have four faults at one process
         options["runs"] = 100_000
     with pytest.raises(ModelError, match=r"OneRestart\.recover raised") as raised:
@@ -124,11 +125,11 @@ def test_an_ambiguous_hook_is_a_usage_error_under_its_fault(capsys: pytest.Captu
     assert run(["check", f"{HOOKS}:Declared", *faults]) == 0
 
 
-@pytest.mark.parametrize("search", ["states", "directed"])
+@pytest.mark.parametrize(("search", "verdict"), VERDICTS_WITHOUT_VIOLATION)
 @pytest.mark.parametrize("channel", ["fifo", "fifo-delivery"])
-def test_a_packet_that_a_crash_cuts_off_has_no_duplicate(search: str, channel: str) -> None:
+def test_a_packet_that_a_crash_cuts_off_has_no_duplicate(search: str, verdict: str, channel: str) -> None:
     faults = {"duplicate": 1, "crash": 1, "partial_sends": True, "channel": channel, **SEARCHES[search]}
-    assert check(f"{CUT}:Flush", processes=2, sends=2, property="CausalOrder", **faults).verdict != "violated"
+    assert check(f"{CUT}:Flush", processes=2, sends=2, property="CausalOrder", **faults).verdict == verdict
 
 
 def test_a_duplicate_that_has_overtaken_a_waiting_packet_keeps_that_one_from_being_cut_off() -> None:

@@ -84,7 +84,8 @@ def test_a_property_that_tells_signals_apart_is_applied_to_both() -> None:
 
 @pytest.mark.parametrize("search", SEARCHES, ids=["states", "histories", "directed"])
 def test_the_past_of_a_signal_is_that_of_its_sender_after_the_step(search: dict[str, Any]) -> None:
-    assert outcome(ONLY_SIGNALS, lambda packet, past: len(past.sent) == 1, **search)["verdict"] != "violated"
+    expected = "incomplete" if search.get("search") == "directed" else "holds"
+    assert outcome(ONLY_SIGNALS, lambda packet, past: len(past.sent) == 1, **search)["verdict"] == expected
     assert outcome(ONLY_SIGNALS, lambda packet, past: not past.sent, **search)["verdict"] == "violated"
 
 
