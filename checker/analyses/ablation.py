@@ -6,6 +6,10 @@ whole ablation, and reports it as a table, as JSON and as trace files.
 
 For example, if a model violates CausalOrder once its wait condition is removed, the *purpose* of that step is safety.
 The *baseline* is the search with all steps. `step_removal` says what removing a statement means.
+
+A search checks properties of several kinds: safety (nothing is delivered too early or twice), liveness (everything is
+delivered in the end) and minimality (no needless information is kept). `ModelCalls` is the wrapper through which a
+search calls a model. A property's result is `empty` if no run gave it anything to check.
 """
 
 from __future__ import annotations
@@ -83,8 +87,10 @@ class AblationResult:
     step: LabelledStep
     needed_for: tuple[str, ...] | None
     properties: tuple[PropertyResult, ...] = ()
+    """The verdicts without the step."""
     note: str = ""
     complete: bool = True
+    """False if a limit, Ctrl-C or an error left a purpose undecided."""
     distinct_states: int | None = None
     calls: ModelCalls | None = None
     size: MeanSize | None = None
@@ -138,8 +144,11 @@ class Ablation:
             if issubclass(cls, Model):
                 by_module.setdefault(cls.__module__, cls.__name__)
         self.bases = list(by_module.values())
+        """The base classes in other files, whose steps are not removed."""
         self.requested = properties
+        """The properties that were asked for."""
         self.checked = properties
+        """Those of them that the baseline does not violate already; `run_baseline` narrows them down."""
         self.measures_sizes = measures_sizes
         self.size: MeanSize | None = None
         """The mean size of packets with all steps; None if it is not known."""
@@ -405,6 +414,7 @@ class AblationReport(JobResult):
         self.baseline = self.ablation.run_baseline(lambda progress: on_text(format_progress(progress)))
         self.notes = [*problem.notes, *self._general_notes()]
         self.trace_files: dict[str, dict[str, str]] = {}
+        """The files that were written, by the label of the step and by property."""
         removals = []
         for removal in self.ablation.ablate_each(self.baseline, show):
             removals.append(removal)

@@ -2,6 +2,10 @@
 
 A *switch* changes one assumption: the channel order, self-addressed messages, or a fault. A *cell* is the verdict for
 one model under one switch.
+
+For example, the cell of the model rst under the switch "loss" says "stuck": if one packet is lost, a message is never
+delivered. Each cell checks three properties: CausalOrder, Delivery (every message is delivered in the end) and
+Integrity (none is delivered twice). This module computes cells, reads and writes the table as JSON, and prints it.
 """
 
 from __future__ import annotations
@@ -63,6 +67,7 @@ SWITCHES: dict[str, dict[str, Any]] = {
 """The bounds that each switch sets. All others keep the model's defaults."""
 
 COLUMN_TITLES = ("unordered", "fifo", "fifo-del", "self-net", "at-send", "dup", "loss", "crash", "restart")
+"""The heading of each switch, in their order."""
 ABBREVIATIONS = {"CausalOrder": "CO", "Integrity": "int", "Delivery": "stuck"}
 NOTHING_IN_TRANSIT = "no packet is ever in transit, so none can be duplicated or lost"
 NOTHING_SENT = "no message was ever sent"
@@ -228,6 +233,7 @@ def compute_cells(
 
 
 def _explore(loaded: LoadedModel, bound: Bounds, on_progress: Callable[[Progress], None]) -> Result:
+    """Check one cell. Where all holds, also find out whether a sender can be blocked, which gives a warning."""
     limits = Limits(states=MAX_STATES)
     problem = Problem(ModelCalls(loaded, bound), bound, PROPERTIES, search=STATE_SEARCH, limits=limits)
     result = model_check(problem, on_progress)
@@ -283,6 +289,7 @@ def _warnings(table: Table) -> Iterator[Text]:
 
 
 def _format_sends(cells: Iterable[Cell]) -> str:
+    """Return the column "sends" of a row, such as "3/2 multicast"."""
     bounds = [cell.bound for cell in cells]
     numbers = "/".join(dict.fromkeys(str(bound.sends) for bound in bounds))
     return f"{numbers} {bounds[0].dests}"

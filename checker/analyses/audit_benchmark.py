@@ -1,6 +1,15 @@
-"""Benchmarks of audits on Spark: one execution of spans, and --sequence against a window query written by hand.
+"""Times `precede audit` on Spark, for `precede bench --audit`. An audit finds messages that were delivered out of
+order.
 
-The logs come from `audit_workloads`. One session serves all sizes, after a small run that warms it up.
+`audit_workloads` generates a log with known, *planted* violations, so each run can also be checked for finding exactly
+those. There are three cases:
+
+- "spans": OpenTelemetry spans of a shop, in which the messages about one order must be handled in causal order.
+- "sequence": a consumer's log, in which the offsets of each key must rise. The audit is compared with a window query
+  that an engineer would write by hand.
+- "frequent-key": the same with a single key, which that query cannot spread over workers.
+
+One Spark session serves all sizes, after a small run that warms it up.
 """
 
 from __future__ import annotations
@@ -92,12 +101,14 @@ def measure_audits(case: str, sizes: Sequence[int], master: str, progress: Calla
 
 
 def _write_log(case: str, path: Path, size: int) -> set[str]:
+    """Write the log of a case, and return the keys with a planted violation."""
     if case == "spans":
         return write_spans(path, size)
     return write_offsets(path, size, keys=1 if case == "frequent-key" else max(size // ROWS_PER_KEY, 1))
 
 
 def _audit_spans(spark: SparkSession, log: Path) -> list[str]:
+    """Return the keys that the audit reports; none at all if it has other findings too, or was incomplete."""
     reading, rules = ReadOptions(fields={"key": KEY_ATTRIBUTE}), OrderRules(KEY_ATTRIBUTE)
     outcome = run_audit(AuditRequest([log], reading, rules=rules, spark=spark), lambda text: None)
     [document] = outcome.documents
@@ -106,6 +117,7 @@ def _audit_spans(spark: SparkSession, log: Path) -> list[str]:
 
 
 def _audit_offsets(spark: SparkSession, log: Path) -> list[str]:
+    """Return the keys whose offset falls; none at all if the audit has other findings too."""
     reading, rules = ReadOptions(fields={"key": "key", "sequence": "offset"}), SequenceRules("offset", "key")
     counts = audit_sequences([log], reading, rules, lambda text: None, Cluster(spark=spark)).counts
     keys = counts.keys.get(REGRESSION, [])
@@ -146,6 +158,7 @@ def _measure(timing: AuditTiming) -> Iterator[None]:
 
 
 def _sample(timing: AuditTiming, cpu_seconds: dict[int, float]) -> None:
+    """Update the peaks of memory in `timing`, and the processor time of each process id in `cpu_seconds`."""
     own, driver_memory = psutil.Process(), 0
     for process in (own, *own.children(recursive=True)):
         with suppress(psutil.Error), process.oneshot():

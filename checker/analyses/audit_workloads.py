@@ -1,4 +1,10 @@
-"""Write large logs with planted violations, for the benchmarks of audits on Spark. The same size gives the same log."""
+"""Writes large logs with known (*planted*) violations, for the benchmarks of audits. The same size gives the same log.
+
+`write_spans` imitates a shop whose services talk through Kafka, as OpenTelemetry spans in the JSON of its protocol,
+OTLP. Each order takes the six `STEPS`. For some orders, the mail service handles the invoice before the order that
+caused it, which violates causal order. `write_offsets` writes the log of one consumer, in which some records are
+swapped, so that the offsets of their key do not rise.
+"""
 
 from __future__ import annotations
 
@@ -16,10 +22,13 @@ KEY_ATTRIBUTE = "messaging.kafka.message.key"
 BYTES_PER_ORDER = 5000
 """About what the six spans of one order take, so that 5 GB have a million keys."""
 PLANTED = 100
+"""The number of violations in a log."""
 REPLICAS = 2
+"""The number of processes of each service."""
 ACCOUNTS = 1000
 ORDERS_PER_EXPORT = 200
 START = 1_700_000_000 * 10**9
+"""The time of the first order, in nanoseconds since 1970."""
 ROWS_PER_KEY = 50
 ROWS_PER_GROUP = 500_000
 PARTITIONS = 12
@@ -46,6 +55,7 @@ STEPS = (
 )
 """The invoice follows the order only by way of the payment, whose key is the account and not the order."""
 LATE_ORDER = STEPS[4]._replace(start=4700, end=4800)
+"""Replaces the fifth step in an order with a violation: it now comes after the invoice."""
 
 
 def write_spans(path: Path, size: int) -> set[str]:
@@ -97,7 +107,7 @@ def _format_span(order: int, number: int, step: Step) -> str:
     """Return a span as JSON. The consumer of a message has the send as its parent."""
     begin, key = START + order * 10**6, f"account-{order % ACCOUNTS}" if step.topic == "payments" else f"order-{order}"
     parent = "" if step.parent is None else f"{_scramble(order * len(STEPS) + step.parent):016x}"
-    kind = 4 if step.operation == "send" else 5
+    kind = 4 if step.operation == "send" else 5  # OTLP's numbers for a producer and a consumer
     return (
         f'{{"traceId":"{_scramble(order):032x}","spanId":"{_scramble(order * len(STEPS) + number):016x}",'
         f'"parentSpanId":"{parent}","name":"{step.operation} {step.topic}","kind":{kind},'
@@ -116,6 +126,7 @@ def write_offsets(path: Path, rows: int, keys: int) -> set[str]:
 
     The swaps are spread over the whole log, so that no search can skip most of it.
     """
+    # Row i has the key i % keys and the offset i. A swap exchanges the offsets of a row and of the next with its key.
     rng, rounds = np.random.default_rng(0), rows // keys
     chosen = rng.choice(keys, min(PLANTED, keys) if rounds > 1 else 0, replace=False)
     earlier = chosen + keys * rng.integers(max(rounds - 1, 1), size=len(chosen))

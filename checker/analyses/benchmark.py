@@ -1,4 +1,11 @@
-"""`precede bench`: times precede, TLC and SPIN on the same verification problem, each as a whole process."""
+"""Times precede and other model checkers (TLC, SPIN) on the same verification problem, for `precede bench`.
+
+Each tool runs as a child process, so that start-up counts and peak memory can be measured. There are two kinds of row.
+A `Measurement` is for tools that visit the same global states, and so can be compared in states per second; precede is
+run with `--engine states` for that. A `Timing` only says how long an answer took, since precede's default engine often
+needs far fewer states. *Kernels* are precede's inner loops, which it compiles at their first use; that time is left
+out.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +34,7 @@ if TYPE_CHECKING:
     from precede.checker.tlc import TlcResult
 
 BASELINE_BOUNDS = Bounds(processes=2, sends=1)
+"""The smallest problem. Its memory is that of the interpreter and its libraries."""
 PRECEDE = (sys.executable, "-m", "precede.checker.cli")
 
 
@@ -67,7 +75,9 @@ class Timing:
     seconds: float | None = None
     peak_memory_bytes: int | None = None
     note: str | None = None
+    """Why the tool stopped or failed, or what its time leaves out."""
     case: str = ""
+    """The name of a case of the benchmark suite, or of the model."""
     tool: str = "precede"
     ratio: float | None = None
 

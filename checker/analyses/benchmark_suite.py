@@ -1,4 +1,10 @@
-"""The benchmark suite of `precede bench`: typical jobs, each timed as a whole process and paired with its peers."""
+"""The benchmark suite of `precede bench`: typical uses of `precede check`, each timed as a whole process.
+
+Absolute times depend on the machine, so a case is run in turns with other *tools*, and the ratio is reported. A tool is
+precede with other arguments, another installation of it (the *baseline*), or a *peer* that visits all global states:
+precede's engine "states", or the model checkers SPIN and TLC. In `CASES`, ks, rst and the like are built-in algorithms,
+and the files are those of `USER_FILES`.
+"""
 
 from __future__ import annotations
 
@@ -24,9 +30,9 @@ from .benchmark import PRECEDE, Measurement, Timing, run_child, run_tlc_on
 class Case:
     """One job: the arguments of `precede check`, and what it is compared with.
 
-    `variant` names and gives other arguments to compare with. `peers` is the built-in model and the bounds with which
-    the state engine and SPIN, and with `with_tlc` also TLC, answer the same question. `first_use` runs the job
-    without any compiled kernels.
+    `variant` is a name and other arguments to compare with. `peers` is the built-in model and the bounds with which the
+    state engine and SPIN, and with `with_tlc` also TLC, answer the same question. `first_use` runs the job with an
+    empty cache, so that precede must first compile its inner loops (kernels).
     """
 
     arguments: str
@@ -39,7 +45,7 @@ class Case:
 CRASH = "--sends 2 --crash 1 --partial-sends --self network " + " ".join(
     f"--property {name}" for name in ("CausalOrder", "Agreement", "Delivery", "Integrity")
 )
-"""The options of the cases about majority echo."""
+"""The options of the cases about majority echo, a broadcast algorithm that survives a crash."""
 
 
 def _program_option(*words: str) -> str:
@@ -87,6 +93,7 @@ class Suite:
     baseline: Sequence[str] = ()
     on_text: Callable[[str], None] = lambda _: None
     _reference: Measurement | None = field(default=None, init=False)
+    """The counts of the latest run of precede, if it was complete. SPIN needs them."""
 
     def measure(self, name: str) -> list[Timing]:
         """Return the median timing of each tool on the case `name`, precede's default first.

@@ -8,6 +8,9 @@ The comparison is an ordinary model check of the product. `Recorder` states each
 as "no more bytes in a", so that a counterexample is a shortest run in which side a has the larger packet. Two further
 properties always hold, and only count. Where one side delivers a packet that the other makes wait, the product enters
 the state `Diverged`.
+
+`ModelCalls` is the wrapper through which a search calls a model, and a *schedule* is the list of the events of a run.
+The *measures* that are compared are the facts, units and bytes of each copy, and the facts of each process state.
 """
 
 from __future__ import annotations
@@ -48,7 +51,11 @@ CHANNELS_BY_STRENGTH = ("unordered", "fifo-arrival", "fifo", "fifo-delivery", "r
 
 @dataclass(frozen=True)
 class Difference:
-    """The cases in which one algorithm has more than the other: their number, and a shortest run to one."""
+    """The cases in which one algorithm has more than the other.
+
+    `cases` is their number, or None if it is not known. `schedule` is a shortest run to one, and `explanation` says
+    what differs at its end; they are None and empty if there is no such case.
+    """
 
     cases: int | None
     schedule: Schedule | None
@@ -88,6 +95,7 @@ class Comparison:
     """The comparisons of facts, state facts, units and bytes; None if a model does not define the measure."""
     distinct_states: int | None
     stopped: str | None
+    """Why the search ended early; None if it did not."""
     seconds: float
     delivers: bool = True
     """Whether either algorithm delivered a message in any run."""
@@ -171,7 +179,12 @@ def _require_comparable(a: LoadedModel, b: LoadedModel, bounds: Bounds) -> None:
 
 
 class Tally:
-    """Running totals for one measure."""
+    """Running totals for one measure.
+
+    Of the `count` cases so far, both sides agree in `equal`. For each side, `totals` has the sum of its values (sizes,
+    or numbers of facts), and `more` the cases in which it has more. `is_defined` turns False if a model lacks the
+    measure.
+    """
 
     def __init__(self, is_defined: bool) -> None:
         self.is_defined = is_defined
@@ -209,13 +222,17 @@ class Recorder:
         measures = ("facts", STATE_FACTS, "units", "bytes")
         self.tallies = {measure: Tally(has_facts or measure in ("units", "bytes")) for measure in measures}
         self.divergences = dict.fromkeys(SIDES, 0)
+        """For each side, the receipts in which only it delivers."""
         self.all_reachable = calls.bounds.channel in ("unordered", "fifo-arrival")
+        """Whether every state and receipt that the engine tries occurs in a run, so that counts are exact."""
         self._cache: dict[tuple[str, int], tuple[Pair | None, object]] = {}
         """The values of each measure by the address of an interned copy or state, which the entry keeps alive."""
 
     def build_properties(self) -> tuple[UserProperty, ...]:
         """Return two recording properties, which always hold, and one that fails for each kind of difference."""
         copies, states, steps = (frozenset({name}) for name in ("packet", "state", "after"))
+        # A property has a name, what it is about, the parameters of its function, and that function.
+        # With `for_each_past`, it is called again for an equal value that has another causal history.
         found = [
             UserProperty("every copy", "packet", copies, self._record_copy, for_each_past=True),
             UserProperty("every state", "state", states, self._record_state, for_each_past=True),

@@ -2,6 +2,11 @@
 
 The specification is that of tla/, one generated from the model, or the user's own. The comparison covers verdicts,
 counts and, on request, the sets of states. TLC's counterexample is replayed as a trace of the Python model.
+
+Two independent descriptions of an algorithm that give the same states are good evidence that both are right.
+`cross_check_with_tlc` does the comparison, and `CrossCheck` is its result. `simulate_with_tlc` only lets TLC take
+random walks. A model is *direct* if it sends each message straight to its destinations, without buffers or control
+messages (*signals*).
 """
 
 from __future__ import annotations
@@ -153,11 +158,13 @@ class CrossCheck(JobResult):
 
     specification: Specification
     text: list[Text | str]
+    """The table that shows both results side by side."""
     tlc: TlcResult | None = None
     """TLC's result; None if the specification was only written."""
     precede: Result | None = None
     """precede's result; also None after random walks, and if TLC was interrupted."""
     comparison: Sequence[ComparisonRow] = ()
+    """A row for each figure, such as the number of states, with both values."""
     state_sets: StateSetComparison | None = None
     states_left_out: str | None = None
     """Why the sets of states were not compared, although that was requested."""
@@ -202,6 +209,7 @@ class CrossCheck(JobResult):
 
     @property
     def _unmatched(self) -> UnmatchedFields:
+        """The fields of the Python state that have no TLA+ variable of the same name, and the reverse."""
         return self.state_sets.unmatched if self.state_sets else UnmatchedFields()
 
     @property
@@ -300,7 +308,12 @@ def explain_violation(tlc: TlcResult) -> str:
 
 @dataclass(frozen=True)
 class TlcRun:
-    """A problem, its specification and TLC's settings, as in `run_tlc`. Use it while the specification is `active`."""
+    """A problem, its specification and TLC's settings. Use it while the specification is `active`.
+
+    `temporal` names the temporal formulas to check. With `symmetry`, TLC merges states that differ only by a renaming
+    of processes, and with `coverage` it counts how often each action is taken. `simulation` asks for random walks. The
+    limits are in seconds and bytes.
+    """
 
     problem: Problem
     specification: Specification
@@ -315,7 +328,9 @@ class TlcRun:
     jar: str | Path | None = None
 
     def execute(self, dump: Path | None = None, graph: Path | None = None, judge: bool = True) -> TlcResult:
-        """Run TLC, and return its result."""
+        """Run TLC. It writes all states into the file `dump` and all steps into `graph`, if these are given. Without
+        `judge`, it checks no invariant.
+        """
         loaded = self.problem.calls.loaded
         examine = (
             partial(examine_module, loaded.name, jar=select_jar(self.jar)) if self.specification.is_users else None
@@ -380,6 +395,7 @@ def _compare_state_sets(
             tlc = run.explore_all(dump)
         if not tlc.complete:
             return None, f"TLC did not explore all: {tlc.stopped}"
+        # With symmetry TLC keeps one state of each orbit, which is the set of all its renamings.
         compare_sets = compare_orbits if tlc.symmetry else compare_states
         sets = compare_sets(tlc.model, iter_full_states(calls, bounds), dump, bounds.channel)
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc

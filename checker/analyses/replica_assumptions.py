@@ -1,4 +1,10 @@
-"""Finds out what a replica needs from its network: causal order, FIFO or nothing; and which faults it tolerates."""
+"""Finds out what a replica needs from its network: causal order, FIFO or nothing; and which faults it tolerates.
+
+A *replica* is an instance of a replication library, such as a CRDT, whose operations send updates to the others. It is
+checked once for each *cell* of a table. The columns are the kinds of channel, weakest first. The rows are the faults:
+none, a duplicated update, or a *reload*, in which a replica is saved and loaded again. The answer is the weakest
+channel on which all properties hold. This is `precede assumptions --replica`.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +30,7 @@ from .assumptions import Cell
 FAULTS: dict[str, dict[str, Any]] = {"": {}, "duplicate": {"duplicates": 1}, "reload": {"reloads": 1}}
 """The rows of the table. A loss of an update is no row, since every run already has updates that have not arrived."""
 SYNC_FAULTS = FAULTS | {"loss": {"losses": 1}}
+"""The rows for a replica with a protocol of its own to synchronise with the others, whose packets can be lost."""
 ANSWERS = {
     "unordered": "needs no order",
     "fifo": "needs FIFO channels",
@@ -31,6 +38,7 @@ ANSWERS = {
     "fails": "fails even with causal order",
     "unknown": "is undecided",
 }
+"""The words for each result of `ReplicaAssumptions.needs`."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -105,10 +113,8 @@ def find_replica_assumptions(
         sends = fault_sends if fault else problem.bounds.sends
         weaker: Cell | None = None
         for channel in REPLICA_CHANNELS:
-            bounds, switch = (
-                replace(problem.bounds, sends=sends, channel=channel, **changes),
-                f"{channel}+{fault}".rstrip("+"),
-            )
+            bounds = replace(problem.bounds, sends=sends, channel=channel, **changes)
+            switch = f"{channel}+{fault}".rstrip("+")  # the name of the cell, such as "fifo+reload"
             # A stronger channel allows only some of the runs of a weaker one.
             if weaker is not None and weaker.verdict == Verdict.HOLDS:
                 row[channel] = replace(weaker, switch=switch, bound=bounds)
@@ -116,9 +122,8 @@ def find_replica_assumptions(
             show = partial(on_progress, switch)
             result = check_replicas(replace(problem, bounds=bounds), on_progress=show).result
             cell = Cell(problem.replicas.source.name, switch, result.verdict, bounds)
-            if worst := min(
-                (p for p in result.properties if p.witness), key=lambda p: p.trace_length or 0, default=None
-            ):
+            violated = [p for p in result.properties if p.witness]  # a witness is a counterexample
+            if worst := min(violated, key=lambda p: p.trace_length or 0, default=None):
                 cell = replace(cell, property=worst.name, trace_length=worst.trace_length)
             elif result.verdict != Verdict.HOLDS:
                 cell = replace(cell, note=explain_incomplete(result))

@@ -1,7 +1,10 @@
-"""`precede sizes`: measures and reports the size of control information over all packets and signals within a bound.
+"""Measures how much an algorithm adds to its messages, over all runs within a bound (`precede check --sizes`).
 
-*Control information* is what an algorithm adds to a message. A model gives sizes in two *measures*: bytes, and the
-abstract units of its paper.
+That addition, such as a vector clock, is the *control information*. A model gives its size in two *measures*: bytes,
+and the abstract units of its paper. A first search collects all packets, and all *signals*, which are control messages
+such as acknowledgements. Equal packets count separately if their *causal pasts*, the sends that have influenced them,
+differ. A second search finds a shortest run to a largest packet. `ModelCalls` is the wrapper through which a search
+calls the model.
 """
 
 from __future__ import annotations
@@ -140,6 +143,7 @@ def measure_mean_size(
 
 
 def _measure_packets(model: Model, counts: list[tuple[Any, int]]) -> PacketSizes:
+    """Summarise the sizes, given each distinct packet with the number of its causal pasts."""
     units, sizes = (_compute_statistics(model, measure, counts) for measure in ("units", "bytes"))
     return PacketSizes(sum(count for _, count in counts), units, sizes)
 
@@ -171,6 +175,7 @@ def _find_largest(
         size = packet_size(calls.model, measure, packet)
         return size is None or size < stats.largest
 
+    # A shortest counterexample to "every packet is smaller" is the run that we want.
     smaller = UserProperty(f"fewer than {stats.largest} {measure}", "packet", frozenset({"packet"}), is_smaller)
     problem = Problem(calls, bounds, (smaller,), search=STATE_SEARCH, limits=limits)
     found = model_check(problem, on_progress).properties[0].witness

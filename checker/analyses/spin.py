@@ -1,4 +1,9 @@
-"""Benchmarks the model checker SPIN: builds a verifier from the models in `promela/`, and measures its search."""
+"""Times the model checker SPIN on a problem that precede has solved, for `precede bench`.
+
+The folder `promela/` has two algorithms in SPIN's language Promela, and `system.pml` with the network and the
+properties. This module writes the bounds as C macros, lets SPIN generate its verifier `pan.c`, compiles and runs that,
+and parses its output. The time counts only if SPIN has found exactly as many states and transitions as precede.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,11 @@ def explain_unsupported(model: str, bounds: Bounds) -> str | None:
 
 
 def generate_bound_header(bounds: Bounds) -> str:
-    """Generate the file `bound.h` that `system.pml` includes."""
+    """Generate the file `bound.h` that `system.pml` includes. Processes are numbered from 0 there.
+
+    `SET` is the integer type that holds a set of messages, and `FOR_ALL` applies a test to every process. `STEPS` lists
+    all possible steps: `SEND(sender, destinations as a bit mask)` and `RECEIVE(process, index of a message)`.
+    """
     processes = range(bounds.processes)
     sends = [f"SEND({i}, {sum(1 << d - 1 for d in to)})" for i in processes for to in bounds.destination_sets(i + 1)]
     receipts = [f"RECEIVE({j}, {m})" for j in processes for m in range(bounds.sends)]

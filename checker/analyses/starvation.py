@@ -46,7 +46,10 @@ from precede.models import Message, Packet, Signal, State, Step
 
 
 class InTransit(NamedTuple):
-    """A packet, by its index in `TransitionSystem.packets`. `is_old`: it was in transit when the round began."""
+    """A packet from `sender` to `to`, by its index in `TransitionSystem.packets`.
+
+    `is_old` says that it was in transit when the round began.
+    """
 
     sender: int
     to: int
@@ -73,7 +76,7 @@ SystemEvent = SendEvent | InternalEvent | JointEvent | Receipt
 
 
 class Effect(NamedTuple):
-    """A step of one process: its new state, its packets, and the messages that it transmits or delivers."""
+    """A step of one process: the index of its new state, its packets, and the messages it transmits or delivers."""
 
     state: int
     packets: tuple[InTransit, ...]
@@ -89,7 +92,11 @@ class Transition(NamedTuple):
 
 
 class TransitionSystem:
-    """Enumerates the transitions of a model. States and packets are interned, and model calls are cached."""
+    """Enumerates the transitions of a model, which it calls through the wrapper `calls`.
+
+    Each distinct process state and packet is stored once, in `states` and `packets`, and is then known by its index.
+    The model's methods return lists of alternative steps, which are cached as `Effect`s. Processes are numbered from 1.
+    """
 
     def __init__(self, calls: ModelCalls) -> None:
         if "optional" in calls.hooks:
@@ -99,6 +106,9 @@ class TransitionSystem:
         self.states: list[State] = []
         self.packets: list[Packet | Signal] = []
         self._rule = calls.channel_rule
+        """The kind of channel. With "fifo", a packet that must wait can be overtaken; with "fifo-delivery" it cannot.
+        In a "rendezvous", a send and its receipts are one step.
+        """
         self._state_indices: dict[object, int] = {}
         self._packet_indices: dict[object, int] = {}
         self._on_send = cache(lambda state, message: self._intern_steps(calls.send(self.states[state], message)))
@@ -294,6 +304,7 @@ class _StarvationSearch:
         self.bounds = system.calls.bounds
         self.result = StarvationResult([0] * (later + 1))
         self.longest: tuple[Message, EventList] | None = None
+        """The waiting message and the run of the longest silence so far."""
 
     def run(self) -> None:
         """Explore rounds until every silence has ended, or until the start states of a round repeat."""
@@ -379,6 +390,7 @@ class _StarvationSearch:
         return [(after._replace(later=state.later), EventList(event, path)) for after, event in queued]
 
     def is_round_over(self, state: WaitingState) -> bool:
+        """Return whether no process owes a step, and no packet from the start of the round can be received."""
         return not state.owing and not any(transit.is_old for transit in self.system.iter_receivable(state.system))
 
     def start_round(self, state: WaitingState) -> WaitingState:
@@ -388,6 +400,7 @@ class _StarvationSearch:
         return state._replace(system=state.system._replace(network=network), owing=owing)
 
     def count_state(self, waiting: int) -> None:
+        """Count a visited state, with `waiting` more in the queue. Raises Stop at a limit or after Ctrl-C."""
         states = self.result.states
         is_due = states % STATES_PER_REPORT == 0 or states == self.monitor.limits.states
         if self.monitor.is_interrupted() or (is_due and self.monitor.must_stop(states, 0, waiting, 0)):

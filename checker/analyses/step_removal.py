@@ -1,6 +1,9 @@
-"""Removes one labelled step (the statements marked with one label) from a model's syntax tree, for ablation.
+"""Removes one step of an algorithm from a model's syntax tree, so that `precede ablate` can check the model without it.
 
-A model's method *waits* by returning no step: it cannot accept the packet yet. The rules are:
+A *labelled step* is all statements that comments mark with one label, the step's name in the paper. `remove_step` takes
+the source of the model's module, and returns it compiled without those statements. A method of a model returns a `Step`
+object, or it *waits* by returning none: it cannot accept the packet yet. Removing means:
+
 - An assignment leaves its targets unchanged. In a tuple of targets, those without a value yet are still assigned.
 - `x += y`, an expression, a `yield`, a `for` and a `return` of no step are skipped.
 - A wait condition is disabled: if one branch of an `if` returns no step or delivers nothing, the other branch is always
@@ -21,6 +24,7 @@ from precede.checker.core.loading.labels import LabelledStatement, instrument
 from precede.checker.core.loading.waits import Function, is_no_step, proceeding_branch, proceeding_operand
 
 DUMMY_NAME = "__dropped__"
+"""A variable that takes the values which a removed assignment would have stored."""
 
 
 @dataclass(frozen=True)
@@ -119,7 +123,7 @@ def _build_replacement(node: ast.stmt, function: Function) -> ast.stmt:
 
 def _fix_branch(node: ast.If, function: Function) -> ast.If:
     """Return the `if` with a condition that always selects the same branch."""
-    takes_body = proceeding_branch(node, function)
+    takes_body = proceeding_branch(node, function)  # the branch that does not wait; None if this is no wait condition
     if takes_body is None:
         takes_body = not (len(node.body) == 1 and isinstance(node.body[0], ast.Return) and not node.orelse)
     return ast.copy_location(ast.If(_force_condition(node.test, takes_body), node.body, node.orelse), node)

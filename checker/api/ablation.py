@@ -1,4 +1,9 @@
-"""Removal of a model's steps: `AblateOptions`, the dispatcher `run_ablation`, and `precede.ablate`."""
+"""Ablation: find out what each step of an algorithm is for, by checking the algorithm without it.
+
+A step is the code that a comment in the model labels with its name in the paper. If the model violates causal order
+once the step is gone, the step is needed for safety. Each `option(...)` of `AblateOptions` is both a flag of `precede
+ablate` and a keyword of `precede.ablate`; both call `run_ablation`. The searches are in `analyses/ablation.py`.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +24,7 @@ if TYPE_CHECKING:
     from precede.checker.analyses.ablation import AblationReport
 
 DEFAULT_SENDS = 3
+"""Fewer than for a check, since there is a search for each step. The two limits below apply to each search."""
 MAX_STATES = 500_000
 MAX_SECONDS = 120.0
 

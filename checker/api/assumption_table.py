@@ -1,4 +1,10 @@
-"""The channels and faults that algorithms tolerate: `AssumptionsOptions`, its dispatcher, and `precede.assumptions`."""
+"""The table of the channels and faults that algorithms tolerate, for `precede assumptions` and `precede.assumptions`.
+
+A row is a model, a column is one assumption about the network (FIFO channels, one lost packet, ...), and a *cell* is
+the verdict of a small check. The cells of the built-in models take minutes, so they ship in a file, the *stored table*,
+and are computed only on request. In place of models, the subject may be a *replica*: an instance of a CRDT library,
+given as a class or as a program. Each `option(...)` is both a flag of the command and a keyword of the function.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +38,7 @@ if TYPE_CHECKING:
     from precede.checker.analyses.replica_assumptions import ReplicaAssumptions
 
 REPLICA_FIELDS = ("program", "answer_limit", "replica", "operations", "writers", "processes", "properties")
+"""The options that apply only to a replica."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -78,6 +85,7 @@ class AssumptionsReport(JobResult):
     table: Table
     differences: list[str] | None
     interrupted: bool
+    """Whether Ctrl-C ended the work, so that cells are missing."""
     uncompared: Sequence[str]
     """The models that the stored table lacks."""
     trace = None

@@ -1,11 +1,16 @@
-"""The options with which the papers' claims are decided. The job itself is in `papers.claim_check`, a higher layer."""
+"""The options of `precede claims` and `precede.claims`. The job itself is in `papers.claim_check`, a higher layer.
+
+The job decides rows of the *registry*, precede's list of what the modelled papers say, with the expected verdict on
+each. A row is a *claim*, such as the theorem C-KS-T4, or a *reading*, such as KS-2a: one interpretation of an ambiguous
+step of an algorithm. Each `option(default, help, ...)` declares a flag and a Python keyword.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
 
-from precede.checker.support.options import FilePath, option
+from precede.checker.support.options import FilePath, option, validate
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -13,6 +18,7 @@ class ClaimsOptions:
     """The options of `precede claims`."""
 
     ids: tuple[str, ...] = ()
+    """The rows to decide, or prefixes of their ids; empty for all. Only the ids of claims begin with "C-"."""
     check: bool = option(False, "Compare with the registry; exit code 12 on any difference.")
     quick: bool = option(False, "Run only the quick searches and proofs.")
     witnesses: str | Path | None = option(
@@ -33,6 +39,9 @@ class ClaimsOptions:
     both: bool = option(False, "Decide claims and readings; a run that both need is made once.", keyword="all")
     fixed_kind: str | None = None
     """The `kind` of a command that has only one, whatever the ids are."""
+
+    def __post_init__(self) -> None:
+        validate(self)
 
     @property
     def kind(self) -> str:

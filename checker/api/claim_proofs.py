@@ -1,4 +1,9 @@
-"""The written proofs of the papers' claims: the dispatcher `run_claim_proofs`, and `precede.prove_claims`."""
+"""Checking the written proofs of the papers' theorems, for `precede prove CLAIM...` and `precede.prove_claims`.
+
+A *claim* is a statement of a paper, with an id such as C-KS-T4. Its proof comes with precede, as a list of verification
+conditions, which Z3 checks here. (`proof.py` instead finds a proof for a model by itself.) Each `option(...)` is both a
+flag of the command and a keyword of the function.
+"""
 
 from __future__ import annotations
 
@@ -33,6 +38,7 @@ class ClaimProofOptions:
     """The options of `precede prove CLAIM...`. Raises UsageError for a value out of range."""
 
     ids: tuple[str, ...] = ()
+    """The claims to decide; empty for all."""
     seeds: int = option_like(ProveOptions, "seeds")
     time_limit: float | None = option_like(ProveOptions, "time_limit")
     smt2: str | Path | None = option_like(ProveOptions, "smt2")
@@ -67,11 +73,11 @@ def run_claim_proofs(options: ClaimProofOptions, progress: ProgressLine | None =
     if options.smt2 is not None:
         prepare_folder(options.smt2)
     folder = None if options.traces is None else Path(options.traces)
+    # A false claim describes its counterexample by arguments of `precede check`, which only the command line can parse.
+    parse_problem = problem_parsers[-1]
     try:
-        with exclusive_solver():
-            proofs.run(
-                options.condition_limit, text_callback(progress), folder, problem_parsers[-1], options.time_limit
-            )
+        with exclusive_solver():  # Z3 serves one thread at a time
+            proofs.run(options.condition_limit, text_callback(progress), folder, parse_problem, options.time_limit)
     except PrecedeError as error:
         error.report = proofs
         raise

@@ -1,4 +1,10 @@
-"""Two models on the same schedules: `CompareOptions`, the dispatcher `run_comparison`, and `precede.compare`."""
+"""Comparing two models A and B on the same schedules, for `precede compare` and `precede.compare`.
+
+Both models get the same sends and arrivals, in every order within a bound. The result says where one delivers a message
+that the other holds back, where one has a *fact* ("process d must still get message m") that the other lacks, and whose
+packets are larger. Each `option(...)` is both a flag of the command and a keyword of the function; `option_like`
+borrows one from another job. The search is in `analyses/comparison.py`.
+"""
 
 from __future__ import annotations
 
@@ -26,11 +32,13 @@ if TYPE_CHECKING:
 
 
 def _declare_readings(side: str) -> Any:
+    """Declare --reading-a or --reading-b, which select interpretations of ambiguous steps in a model's paper."""
     text = f"A reading of {side.upper()}; may be repeated."
     return option_like(ProblemOptions, "readings", help=text, keyword=f"reading_{side}")
 
 
 def _declare_settings(side: str) -> Any:
+    """Declare --set-a or --set-b, which set parameters of a model, as in K=5."""
     text = f"A parameter of {side.upper()}; may be repeated."
     return option_like(ProblemOptions, "settings", help=text, keyword=f"set_{side}")
 
@@ -104,7 +112,7 @@ def save_difference(report: ComparisonReport, options: CompareOptions) -> None:
     """Write the run to the first difference, if there is one, into the files `trace` and `html` of the options."""
     save_trace(report.trace, options.trace)
     if options.html is not None and report.trace is not None:
-        write_text(Path(options.html), page_renderers[-1](report))
+        write_text(Path(options.html), page_renderers[-1](report))  # the viewer, a higher layer, is a callback
 
 
 def compare(

@@ -1,4 +1,10 @@
-"""The costs of models under load: `CostOptions`, `plan_cost_comparison`, and `precede.study_compare`."""
+"""What algorithms cost under load, for `precede study compare` and `precede.study_compare`.
+
+Each model is simulated with the same random sends and delays, for every combination of a number of processes, a mean
+delay and a seed. The result is a table and a figure of bytes, latency and memory. Runs are measured in *copies*: a copy
+is a message on its way to one destination. Each `option(...)` is both a flag of the command and a keyword of the
+function. This module only checks the options; `LoadComparison` simulates.
+"""
 
 from __future__ import annotations
 
@@ -93,6 +99,7 @@ def plan_cost_comparison(options: CostOptions) -> LoadComparison:
 
 
 def _parse_numbers(flag: str, text: str, parse: Callable[[str], Any], example: str) -> list[Any]:
+    """Return the distinct numbers in a list with commas, sorted. `flag` and `example` are for the error message."""
     try:
         values = sorted({parse(word) for word in str(text).split(",")})
     except ValueError:
@@ -134,6 +141,6 @@ def study_compare(
         comparison, folder = plan_cost_comparison(options), options.locate_folder()
         comparison.run(folder, lambda text: None)
         comparison.write_files(folder)
-    if comparison.missing:
+    if comparison.missing:  # only Ctrl-C leaves runs out
         raise KeyboardInterrupt
     return comparison

@@ -1,4 +1,9 @@
-"""Explorations into tables: `ExploreOptions`, the dispatcher `run_exploration`, and `precede.explore`."""
+"""Storing the whole state space of a model as tables, for `precede explore` and `precede.explore`.
+
+It is the breadth-first search of `precede check`, but each *level* (the states at one depth) is written to Parquet
+files, and large levels are computed on Spark. So the search can be resumed, and `precede query` can run SQL on the
+states. Each `option(...)` is both a flag of the command and a keyword of the function.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +47,7 @@ class ExploreOptions(ProblemOptions, SparkOptions):
 
     @property
     def takes_default_settings(self) -> bool:
-        """An exploration checks what `precede check` does."""
+        """True: like `precede check`, choose parameters with which even short runs execute all steps of a model."""
         return True
 
 
@@ -63,13 +68,16 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
     from precede.checker.spark.storage import parse_storage_path
 
     out = parse_storage_path(str(options.out), "--out")
-    to_spark_uri(out)
+    to_spark_uri(out)  # raises now if Spark could not use this path
+    # A search that is resumed must be about the same problem as its folder: an earlier release may have begun it with
+    # the model's own parameters, and unless the user names properties, those of the folder count.
     if lacks_default_settings(problem, out):
         problem = ProblemOptions(**{name: getattr(options, name) for name in PROBLEM_FIELDS}).build_problem()
     problem, notes = (problem, ()) if options.properties else with_stored_properties(problem, out)
     show, waits = text_callback(progress), list[str]()
 
     def report_waiting(text: str) -> None:
+        """Say that the job waits for the cluster: the first time in a line that stays, then as progress."""
         if progress is not None and not waits:
             progress.log(text)
         waits.append(text)
@@ -82,6 +90,8 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
         limits=Limits(options.max_states, options.time_limit), scenario=problem.scenario, to_the_end=options.to_the_end,
         start=start, on_progress=show, on_waiting=report_waiting,
     )  # fmt: skip
+    # As after a check, make sure that "holds" is not vacuous: further searches see whether the scenario was played to
+    # its end and the processes could send, and a note says if no run could have violated the order.
     problem = replace(problem, limits=Limits(seconds=options.time_limit))
     result = add_sending_report(problem, downgrade_unfinished_scenario(problem, result, progress), progress)
     result = qualify_unbreakable_order(result)

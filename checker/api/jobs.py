@@ -1,6 +1,7 @@
-"""The options that the Spark jobs share, and the context in which a job runs when Python calls it.
+"""What the modules of all jobs share: how a job behaves when Python calls it, and how it names its models.
 
 A *job* is one task of precede, such as `check` or `audit`, offered both as a command and as a Python function.
+`SparkOptions` is the base class of the options of those jobs that can run on Spark.
 """
 
 from __future__ import annotations

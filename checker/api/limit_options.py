@@ -1,4 +1,7 @@
-"""The options that stop a search."""
+"""The options that stop a search early: --max-states, --time-limit and --memory-limit.
+
+`option(default, help, accepted values, placeholder)` declares a field as both a flag and a Python keyword.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""A model in real processes: `LiveRunOptions`, the dispatcher `run_live`, its result, and `precede.run`."""
+"""Running a model in real processes, for `precede run` and `precede.run`.
+
+A check tries all runs in theory; this job does one run in practice. It starts several processes that talk over TCP on
+this machine, with random delays. They ask each other questions and answer them, so an answer could overtake its
+question. Their logs are then audited for causal order. Each `option(...)` is both a flag of the command and a keyword
+of the function. The processes are in `analyses/live/`.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +40,13 @@ if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
 
 MAX_SECONDS = 10.0
+"""The largest mean interval or delay."""
 STOP_REASONS = {
     "interrupted": "the run was interrupted",
     "time limit": "the time limit was reached",
     "stalled": "nothing was delivered any more",
 }
+"""The words for each value of `GroupRun.stopped`."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,7 +83,7 @@ def run_live(options: LiveRunOptions, progress: ProgressLine | None = None) -> L
     with tempfile.TemporaryDirectory(prefix="precede-run-") as scratch:
         logs = _prepare_logs(Path(options.out or scratch), options.processes)
         workload = options.processes, options.questions, options.interval, options.delay, options.size, options.seed
-        secret = secrets.token_hex()
+        secret = secrets.token_hex()  # with it, the processes recognise each other
         assignments = [Assignment(name, values, me, *workload, secret, log, pickled) for me, log in enumerate(logs, 1)]
         run = run_group(assignments, options.time_limit, text_callback(progress))
         audit = run_audit(AuditOptions(logs=tuple(logs), together="run"), progress) if run.latencies else None
@@ -116,6 +124,7 @@ def _prepare_model(spec: AnyModel, options: LiveRunOptions) -> tuple[dict[str, A
 
 
 def _prepare_logs(folder: Path, processes: int) -> list[str]:
+    """Create the folder, and return the log of each process. Raises UsageError if an audit would mix in old logs."""
     logs = [folder / f"process-{process}.ndjson" for process in range(1, processes + 1)]
     if others := sorted(set(folder.glob("process-*.ndjson")) - set(logs)):
         raise UsageError(f"--out {folder}: {others[0].name} is from a run with more processes; name another folder")
@@ -159,6 +168,7 @@ class LiveRunResult(JobResult):
         return self.holds
 
     def _build_answer(self) -> str:
+        """Return the verdict as a sentence: a repeated delivery, else the audit's answer, else why the run ended."""
         run = self.run
         for process, message in run.repeated.items():
             return f"violated: message {message} was delivered twice at process {process}"
@@ -170,6 +180,7 @@ class LiveRunResult(JobResult):
         )
 
     def _find_latency(self, quantile: float) -> float | None:
+        """Return the seconds within which this share of the deliveries came. The latencies are sorted."""
         latencies = self.run.latencies
         return latencies[round(quantile * (len(latencies) - 1))] if latencies else None
 

@@ -1,4 +1,17 @@
-"""Audits of message logs: `AuditOptions`, the dispatcher `run_audit`, and `precede.audit` on top of both."""
+"""Auditing the message logs of a real system, for `precede audit` and `precede.audit`.
+
+An audit reads logs of sends and deliveries, and reports the messages that were delivered before one that causally
+precedes them. `run_audit` chooses among three kinds, which are implemented in the package `audit`:
+
+- By default it reads whole logs, in this process or on Spark. With `key`, only messages with the same value of that
+  field, such as an order's id, must be in order.
+- With `sequence`, it needs no sends: it checks that a position, such as a Kafka offset, rises at each consumer.
+- With `follow`, it does either check on a log that is still being written, and reports each finding at once.
+
+Each `option(...)` of `AuditOptions` is both a flag of the command and a keyword of the function. In their help, an
+*execution* is one run of the system, a *replica* is one process of a service, and a *crown* is a cycle of messages that
+cross each other.
+"""
 
 from __future__ import annotations
 
@@ -58,6 +71,7 @@ class AuditOptions(SparkOptions):
     """
 
     logs: tuple[str, ...] = ()
+    """Files, folders or URLs; "-" is standard input."""
     key: str | None = option(
         None,
         "Only messages with the same value of this field must be in order, across all replicas of a consumer group.",
@@ -182,6 +196,7 @@ class AuditOptions(SparkOptions):
             raise UsageError("--follow reads one log; for several: tail -q -n +1 -F LOG... | precede audit --follow")
 
     def _refuse_unused_options(self) -> None:
+        """Raise UsageError for an option that this kind of audit would ignore."""
         if self.follow:
             refuse_options(self, ("verbose", "parse_limit", "memory"), "is for an audit of a whole log, not --follow")
         else:
@@ -229,12 +244,12 @@ class AuditOptions(SparkOptions):
         from precede.checker.audit.readers.vocabulary import Vocabulary
         from precede.checker.audit.tables import KIND_NAMES
 
-        words: dict[str, int] = {}
+        words: dict[str, int] = {}  # a word of the log -> its kind of event, as an index into KIND_NAMES
         for kind, kind_name in enumerate(KIND_NAMES):
             for word in (word.strip().lower() for listed in getattr(self, kind_name) for word in listed.split(",")):
                 if words.setdefault(word, kind) != kind:
                     raise UsageError(f"`{word}` is given to both --{KIND_NAMES[words[word]]} and --{kind_name}")
-        fields: dict[str, str] = {}
+        fields: dict[str, str] = {}  # a meaning, such as "process" -> the field of the log that has it
         for pair in self.fields:
             meaning, equals, name = pair.partition("=")
             if meaning not in GROUP_FIELDS or not equals:
@@ -250,6 +265,7 @@ class AuditOptions(SparkOptions):
         parser = resolve_parser(self.parser, self.delimiter, self.sequence) if self.parser else None
         marks = list_record_marks(self.sequence) if self.sequence else ()
         vocabulary = Vocabulary(words, ignores_payloads=bool(self.sequence), record_marks=marks)
+        # One reader takes all three formats of spans.
         format = "OpenTelemetry" if self.format in ("Jaeger", "Zipkin") else self.format
         return ReadOptions(parser, self.parse_limit, self.together, fields=fields, words=vocabulary, format=format)
 
@@ -330,6 +346,7 @@ def run_audit(
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
+    """Audit one growing log. The result has only the exit code and the last lines, since the log may be endless."""
     from precede.checker.audit.follow.stream import follow, stream_file, stream_stdin
     from precede.checker.audit.output.report import AuditResult
     from precede.checker.audit.sequences.monitor import follow_sequences

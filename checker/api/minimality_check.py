@@ -1,4 +1,11 @@
-"""The job of `precede minimal`: `MinimalityOptions`, the dispatcher `run_minimality_check`, and `precede.minimal`."""
+"""Does an algorithm keep more information than causal order needs? For `precede minimal` and `precede.minimal`.
+
+The information is counted in *facts* of the form "process d must still get message m". For each process state and each
+*copy* (a message to one destination) within a bound, Z3 finds the facts without which some continuation of the run
+would violate causal order, and these are compared with the model's. They depend only on the *causal past*: the sends
+that can have influenced the state or copy. Each `option(...)` is both a flag of the command and a keyword of the
+function. The work is in `prover/minimality.py`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Bounded model checking: `CheckOptions`, the dispatcher `run_check`, and `precede.check`.
+"""Checking all runs of a model within a bound: the options of `precede check`, and the function `precede.check`.
+
+Each `option(...)` of `CheckOptions` is both a flag of the command and a keyword of the function, and both call
+`run_check`. The subject of a check is a *model* (an algorithm as a Python class), a *program* (real code, driven
+through its input and output), or a *replica* (an instance of a CRDT library, which `replica_check.py` takes over). For
+the first two, `build_problem` turns the options into a `Problem`, and the `Mode` selects the function in `_RUNNERS`
+that solves it. `readings` choose interpretations of ambiguous steps in a model's paper, and `settings` set its
+parameters.
 
 The command line imports this module at start-up, so each mode imports its engine only when it runs.
 """
@@ -58,7 +65,6 @@ from precede.checker.support.progress import STARTING, Progress, ProgressLine, t
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.checker.support.verdicts import Verdict
 from precede.models import Model
-from .jobs import library_call
 from .limit_options import LimitOptions
 from .results import Checked, save_other_traces, save_trace
 from .verbose_report import VerboseReport
@@ -76,10 +82,15 @@ class Mode(Enum):
     """What a check does. The value is the flag that selects the mode."""
 
     EXPLORE = ""
+    """The usual check of properties, by a search through the states."""
     SILENCE = "--silence"
+    """Measure how long the algorithm can keep a process from sending."""
     SIZES = "--sizes"
+    """Measure what the algorithm adds to each message."""
     Z3 = "--engine z3"
+    """Let Z3 look for a violation in all runs of a fixed length."""
     DIRECTED = "--search directed"
+    """Try random runs that are guided towards bugs."""
 
 
 _COMMON = {"model", "processes", "sends", "dests", "channel", "settings", "readings", "time_limit", "verbose"}
@@ -95,6 +106,7 @@ ACCEPTED = {
 }
 """The fields that each special mode uses. It refuses the others, so that no option is silently ignored."""
 ONLY_IN = {"steps": Mode.Z3, "runs": Mode.DIRECTED}
+"""The fields that need one special mode."""
 MAX_WORKERS = 256
 
 Z3_RULES: dict[str, Rule] = {
@@ -103,6 +115,7 @@ Z3_RULES: dict[str, Rule] = {
     "dests": ("unicast", "multicast", "broadcast"),
     "channel": ("unordered", "fifo", "fifo-delivery"),
 }
+"""The narrower ranges that --engine z3 accepts for some fields."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -307,7 +320,10 @@ class CheckOptions(LimitOptions, ProblemOptions):
 
     @property
     def takes_default_settings(self) -> bool:
-        """Measurements are about the model's own parameters, and Z3 keeps them too."""
+        """Whether precede may choose parameters with which short runs execute all steps of a built-in model.
+
+        Measurements are about the model's own parameters, and Z3 keeps them too.
+        """
         return self.mode in (Mode.EXPLORE, Mode.DIRECTED)
 
     @property
@@ -413,6 +429,7 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Jo
 
 
 def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> JobResult:
+    """Search, and add a note if no run within the bound could have violated the order."""
     from precede.checker.core.vacuity import qualify_unbreakable_order
 
     outcome = _search_within_bounds(options, problem, progress)
@@ -421,6 +438,12 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
 
 
 def _search_within_bounds(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> CheckOutcome:
+    """Search the problem's bound, or with --sends auto ever larger ones.
+
+    The `series` holds searches of the same problem with fewer sends. They give a forecast of the time, and a verdict
+    for a smaller bound if a limit stops the real search. For a program they use a `copy` of it, with processes of its
+    own.
+    """
     from precede.checker.search.deepening import check_deepest_bound, check_with_smaller_bounds, show_progress
     from precede.checker.search.dispatch import build_series, check_problem, copy_program
     from precede.checker.search.estimate import Forecast
@@ -561,6 +584,8 @@ def check(
     KeyboardInterrupt and SIGTERM ends the process.
     """
     options = build_options(CheckOptions, locals())
+    from .jobs import library_call
+
     try:
         with library_call():
             result = Checked.from_report(report := run_check(options))

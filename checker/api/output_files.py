@@ -1,4 +1,7 @@
-"""Checks, made before a long job, that its pages and folders can be written."""
+"""Checks, made before a long job, that its pages and folders can be written, so that its result is not lost.
+
+`flag` and `option` name the command-line option that gave the path, such as "--html", for the error message.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The simulation studies of the papers: `StudyOptions`, `run_study`, `precede.study` and `precede.study_claims`."""
+"""Repeating the simulation studies of the papers, for `precede study NAME` and `precede.study`.
+
+A study is named after a paper's authors, such as jang for Jang et al. It consists of *points*: a point is one
+simulation of one algorithm under one workload. Spark runs the points and stores each in the folder `out`, so an
+interrupted study can be resumed. The report then compares the results with the paper's claims. The *variations* of jang
+are further workloads that the paper does not have. Each `option(...)` is both a flag and a Python keyword.
+"""
 
 from __future__ import annotations
 
@@ -71,11 +77,8 @@ def run_study(
     from precede.checker.spark.session import check_options
     from precede.checker.spark.storage import parse_storage_path
 
-    out, settings, show = (
-        parse_storage_path(str(options.out), "--out"),
-        options.build_settings(),
-        text_callback(progress),
-    )
+    out = parse_storage_path(str(options.out), "--out")
+    settings, show = options.build_settings(), text_callback(progress)
     check_options(options.master, options.memory)
     points = open_study(out, settings)
     for limit in settings.limits():

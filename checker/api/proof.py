@@ -1,4 +1,11 @@
-"""Proofs for any number of processes: `ProveOptions`, the dispatcher `run_proof`, and `precede.prove`."""
+"""Proving a model for any number of processes, for `precede prove MODEL` and `precede.prove`.
+
+The prover first explores some small runs, from which it guesses an invariant. Z3 then checks the *verification
+conditions*: formulas that say that the invariant is inductive and implies the properties. If neither a proof nor a
+counterexample is found, the verdict is "open". This module has only the options and the result; the work is in
+`prover/`. Each `option(...)` is both a flag of the command and a keyword of the function, and `option_like` borrows one
+from another job. `readings` choose interpretations of ambiguous steps in the model's paper.
+"""
 
 from __future__ import annotations
 

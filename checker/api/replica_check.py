@@ -1,4 +1,10 @@
-"""The jobs on replicas: `ReplicaOptions`, and the dispatchers of `check`, `assumptions` and `trace replay`."""
+"""What `check`, `assumptions` and `trace replay` do when their subject is a replica, and not a model.
+
+A *replica* is an instance of a replication library, such as a CRDT. It makes *operations*, sends the others an update
+for each, and has a view; the main property is that the views converge. It is given as a class, or as a program that
+says at its start that it is one. This module turns the options of `precede check` into a `ReplicaProblem`, and chooses
+a search from `search/replicas/`. The replica's `interface` says what it supports.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +42,13 @@ SAMPLED_OPERATIONS = 30
 
 @dataclass(frozen=True, kw_only=True)
 class ReplicaOptions:
-    """The fields of `CheckOptions` that apply to a replica. `subject` is the program or the class."""
+    """The fields of `CheckOptions` that apply to a replica. `subject` is the program or the class.
+
+    Some mean something else here: `processes` counts the replicas, `sends` their operations, and `timers` how often a
+    clock may jump ahead. `writers` of the replicas make operations, of the kinds `operations`. `reloads` bounds how
+    often a replica is saved and loaded again. `walks` is the number of random runs, and `answer_limit` the seconds to
+    wait for one answer.
+    """
 
     subject: Program | ReplicaClass
     answer_limit: float | None = None
@@ -63,6 +75,7 @@ class ReplicaOptions:
     @classmethod
     def from_fields(cls, subject: Program | ReplicaClass, given: Mapping[str, Any], options: Any) -> ReplicaOptions:
         """Build the options from the fields of `options` that are `given`. Raises UsageError for one that is unused."""
+        # Replicas always broadcast, so that option says nothing new.
         values = {name: value for name, value in given.items() if (name, value) != ("dests", "broadcast")}
         for name in values.keys() - {field.name for field in fields(cls)}:
             hint = "; --reload N saves and loads one" if name in ("crashes", "restarts") else ""
@@ -162,6 +175,7 @@ def replay_replica_trace(trace: Trace, subject: str | Program | None) -> ReplayR
 def _open_source(
     subject: Program | ReplicaClass, answer_limit: float | None = None
 ) -> AbstractContextManager[ReplicaSource]:
+    """Return a context that provides the running program, or a process that hosts the class."""
     if isinstance(subject, Program):
         return nullcontext(ReplicaSource(subject, subject.command))
     return open_class(subject, answer_limit)

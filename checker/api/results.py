@@ -1,4 +1,9 @@
-"""Results of the API: the `Checked` that a Python caller gets for the `JobResult` of a check or a proof."""
+"""`Checked`, the object that `precede.check` and `precede.prove` return, and the writing of a result's traces.
+
+Internally every job gives a `JobResult`, with text, JSON and an exit code. For these two functions it is wrapped in a
+subclass of `str`, so that a failed `assert` prints the whole report. A *trace* is a recorded run, usually a
+counterexample, that can be saved as JSON.
+"""
 
 from __future__ import annotations
 
@@ -84,6 +89,7 @@ class Checked(str):
     exit_code: int
     model: str
     readings: dict[str, str]
+    """For each ambiguous step of the model's paper, the letter of the interpretation that was checked."""
     seconds: float
     complete: bool
     stopped: str | None

@@ -1,4 +1,9 @@
-"""The job of `precede trace shrink`: `ShrinkOptions`, the dispatcher `run_shrink`, and `precede.shrink`."""
+"""Making a counterexample smaller, for `precede trace shrink` and `precede.shrink`.
+
+The input is a *trace*: a recorded run that violates a property. Processes, sends and steps are removed from it as long
+as the violation remains. Unless `local` is set, all smaller runs are then explored, to see whether the result is the
+smallest. Each `option(...)` is both a flag of the command and a keyword of the function.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +40,7 @@ class ShrinkOptions:
 
     file: str | Path | Trace
     model: str | Program | None = None
+    """What executes the steps: a model or a running program; None for the built-in model that the trace names."""
     property: str | None = option(
         None,
         "The property to keep violated, or path.py:name for your own.  [default: that of the trace]",

@@ -1,4 +1,10 @@
-"""Simulations under load: `SimulateOptions`, the dispatcher `run_simulation`, and `precede.simulate`."""
+"""Simulating one model under random traffic, for `precede study simulate` and `precede.simulate`.
+
+Unlike a check, a simulation follows one long run with simulated times, and measures sizes and waits. Its length is
+counted in *copies*: a copy is a message on its way to one destination. The *load* says whom messages address, and a
+*kernel* is a faster, compiled version that some built-in algorithms have. Each `option(...)` is both a flag of the
+command and a keyword of the function.
+"""
 
 from __future__ import annotations
 
@@ -131,6 +137,6 @@ def simulate(
     options = build_options(SimulateOptions, locals())
     with library_call():
         result = run_simulation(options)
-    if not result.complete:
+    if not result.complete:  # only Ctrl-C leaves runs out
         raise KeyboardInterrupt
     return result

@@ -1,4 +1,9 @@
-"""SQL on the tables of an exploration: `QueryOptions`, the dispatcher `run_query`, and `precede.query`."""
+"""SQL on a stored state space, for `precede query` and `precede.query`.
+
+`precede explore` writes the states and steps of a model into a folder of Parquet tables. A query is written in Spark's
+SQL. Since Spark takes seconds to start, DuckDB answers instead if the folder is local and the query can be translated.
+Each `option(...)` is both a flag of the command and a keyword of the function.
+"""
 
 from __future__ import annotations
 
@@ -53,6 +58,7 @@ def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> Qu
     for target, flag in ((options.csv, "--csv"), (options.parquet, "--parquet")):
         if target is not None:
             require_writable(Path(target), flag)
+    # One row more than was asked for shows whether the result is cut short.
     table = _compute(options, None if options.parquet else options.rows + 1, progress)
     result = QueryResult(table, options.rows)
     if options.parquet is not None:
@@ -70,6 +76,7 @@ def _compute(options: QueryOptions, limit: int | None, progress: ProgressLine | 
     from precede.checker.spark.storage import parse_storage_path
 
     folder, show = parse_storage_path(str(options.folder), "DIR").absolute(), text_callback(progress)
+    # These three calls only raise for a mistake, before any engine starts.
     sessions.check_options(options.master, options.memory)
     queries.read_verified_levels(folder)
     sessions.to_spark_uri(folder)

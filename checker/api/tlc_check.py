@@ -1,6 +1,12 @@
-"""The jobs of TLC, and `precede.tlc` on top of them.
+"""The two jobs of `precede tlc` and `precede.tlc`, which run TLC, the model checker of TLA+.
 
-`TlcOptions` and `run_cross_check` cross-check a model. `SpecOptions` and `run_spec_check` check any specification.
+- For a file FILE.tla, `run_spec_check` lets TLC check that specification, with `SpecOptions`.
+- For a model, `run_cross_check` explores the Python model, lets TLC explore a TLA+ specification of the same algorithm,
+  and compares the two results, with `TlcOptions`. The specification is *bundled* (it comes with precede, in tla/), or
+  else *supplied*: generated from the model's code, or written by the user.
+
+`select_options` tells from the argument which job is meant. Each `option(...)` is both a flag of the command and a
+keyword of the function.
 """
 
 from __future__ import annotations
@@ -123,7 +129,10 @@ class TlcOptions(RunOptions, ProblemOptions):
 
     @property
     def takes_default_settings(self) -> bool:
-        """TLC checks what `precede check` does, except where the user's files or a symmetry fix the parameters."""
+        """Whether precede may choose the model's parameters, as `precede check` does so that all its steps run.
+
+        It may not where the user's files or a symmetry fix the parameters.
+        """
         return self.spec is None and self.write_spec is None and not self.symmetry
 
 
@@ -164,9 +173,9 @@ class SpecOptions(RunOptions):
     receiver: str | None = option(None, "The same for its receiver.", metavar="FIELD")
 
     def __post_init__(self) -> None:
-        super().__post_init__()
         if not all(isinstance(formula, str) for formula in (*self.invariant, *self.properties)):
             raise UsageError("an invariant or property of a specification is the name of a definition, or TLA+ text")
+        super().__post_init__()
 
 
 def _find_specification(model: object) -> Path | None:
@@ -247,6 +256,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     from precede.checker.tlc.cross_check.configuration import require_specification
     from precede.checker.tlc.cross_check.custom_specs import read_modules
 
+    # Nobody has tested a supplied specification, so its states are compared one by one, at a smaller bound.
     is_supplied = any((options.generate, options.spec, options.write_spec)) or not cross_check.is_bundled(options.model)
     needs_states = is_supplied and options.simulate is None and options.scenario is None
     problem = options.build_problem(sends=SUPPLIED_SENDS if needs_states and options.sends is None else options.sends)
@@ -256,6 +266,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
     specification = cross_check.Specification(problem, modules, is_users=options.spec is not None)
     loaded = problem.calls.loaded
     with specification.active():
+        # Refuse what the specification cannot express: a scenario, these bounds and readings, or a property.
         require_specification(loaded.name, (), problem.scenario)
         require_expressible(loaded.name, loaded.readings, problem.bounds, loaded.settings)
         require_specification(loaded.name, problem.properties)
@@ -359,7 +370,7 @@ def tlc(  # type: ignore[misc]  # mypy does not match Unpack with the keywords b
     for TLC's counterexample. A mistake raises a `PrecedeError`. Cross-checks from several threads take turns.
     """
     constant, invariant = _format_constants(constant), several(invariant)
-    library = (library,) if isinstance(library, str | Path) else tuple(library)
+    library = several(library)
     arguments = {name: value for name, value in locals().items() if name != "model"}
     options = select_options(
         model, convert_arguments(TlcOptions, arguments) | convert_arguments(SpecOptions, arguments)

@@ -1,4 +1,10 @@
-"""Checks of a recorded run: `precede.replay` against its model, and `precede.validate` against its specification."""
+"""Checks of a *trace*, which is a recorded run such as a counterexample.
+
+`precede.replay` executes its steps again, and says whether the model still does the same, for example after a fix.
+`precede.validate` asks TLC, the model checker of TLA+, whether the algorithm's TLA+ specification allows each step. The
+commands `precede trace replay` and `validate` call `run_replay` and `run_validation`. The *subject* is what executes
+the steps: a model, or a program in any language.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +47,9 @@ def open_subject(model: Any, **program_options: Any) -> Iterator[Any]:
         return
     if model is not None:
         raise UsageError("give either a model or a program")
-    program.answers.batches = BATCH_RULES[-1]  # a single run cannot begin again when it meets a batch
+    # A packet may carry several messages. A search finds that out and starts again with a wider rule for what packets
+    # carry; a single run cannot, so it takes the widest rule at once.
+    program.answers.batches = BATCH_RULES[-1]
     with program:
         yield program
 

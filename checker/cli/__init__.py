@@ -1,4 +1,9 @@
-"""The command line: commands parse options and print. Here every error becomes one line and an exit code."""
+"""The command `precede`: the group of all subcommands, and the one place where errors become text.
+
+`main` is the console script, and `run` executes one command line in this process. Every error ends as one line on
+standard error and an exit code, never as a traceback. The subcommands are in `commands/`; they only parse and print,
+and leave the work to `api`.
+"""
 
 from __future__ import annotations
 
@@ -158,7 +163,7 @@ Our objects live long and rarely form cycles; the defaults cost a fifth of a sho
 def main() -> None:
     """Run the console command `precede`. SIGTERM ends it as Ctrl-C does, so that no child process outlives it."""
     raise_on_termination()
-    before_first_file.append(fork_supervised)
+    before_first_file.append(fork_supervised)  # a user's code runs in a child process, where it may crash
     notice_handlers.append(_print_notice)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
@@ -177,6 +182,7 @@ def _print_notice(notice: str) -> None:
 
 
 def _fail(message: str, code: int) -> int:
+    """Print the message as one line without control characters, and return `code`."""
     if os.environ.get("PRECEDE_DEBUG"):
         import traceback
 
@@ -192,7 +198,9 @@ def _fail(message: str, code: int) -> int:
 
 
 def _suggest_claims_command(error: UnknownReading) -> str | None:
-    """Return a hint for an id that names a row of the registry, but no reading that --reading can select."""
+    """Return a hint if the value of --reading is no interpretation that a model implements, but one that is only
+    discussed in the registry of the papers' claims. Else return None.
+    """
     from precede.checker.papers.loader import load_registry
 
     if any(re.fullmatch(rf"{re.escape(error.id)}(?!\d).*", row.id) for row in load_registry()):

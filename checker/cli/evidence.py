@@ -1,7 +1,10 @@
-"""Parses the evidence of the claims registry into tasks.
+"""Parses the evidence of the claims registry into tasks that `precede claims` can execute.
 
-A piece of evidence is a command line of precede, so the parser of that command reads it. The registry has a row for
-each claim or reading (interpretation) of a paper, and a task is the object that executes such a command.
+The *registry* has a row for each statement of a paper, and for each *reading* (an interpretation of an ambiguous step).
+A row lists its *evidence*: command lines of precede, with the outcomes to expect. For example, `check rst --reading
+RST-1b` should find a violation. The parser of the real command reads such a line, which is why this module is part of
+the command line. Of an `Evidence`, `run` is the line, `engine` its first word, `arguments` the other words, and
+`expect` the outcome for each property or claim.
 """
 
 from __future__ import annotations
@@ -72,6 +75,9 @@ def _build_check(evidence: Evidence) -> Task:
 
 
 def _build_behaviour(evidence: Evidence) -> Task:
+    """Build the task that asks whether a reading changes the model's behaviour: against the line `against`, or else
+    against the default readings.
+    """
     options = _parse_check(evidence.arguments)
     other = replace(options, readings=()) if evidence.against is None else _parse_check(evidence.against.split())
     problems = options.build_problem(), other.build_problem()
@@ -84,6 +90,7 @@ def _build_compare(evidence: Evidence) -> Task:
 
 
 def _build_prove(evidence: Evidence) -> Task:
+    """With arguments, prove a model. Without any, check the written proofs of the claims in `expect`."""
     if evidence.arguments:
         values = parse_values(prove, evidence.arguments)
         options = {field.name: values[field.name] for field in fields(ProveOptions) if field.name in values}
@@ -99,11 +106,12 @@ def _build_minimal(evidence: Evidence) -> Task:
 
 
 def _build_tlc(evidence: Evidence) -> Task:
+    """Build the task for one of the recorded runs of TLC, the model checker of TLA+."""
     words = [word for word in evidence.arguments if word != "--all"]
     if len(words) != 1:
         raise click.UsageError("write `tlc --all RUN` with one run of tla/manifest.toml")
     task = TlcTask(words[0])
-    task.manifest_entry()
+    task.manifest_entry()  # raises if there is no such run
     return task
 
 
@@ -128,3 +136,4 @@ BUILDERS: dict[str, Callable[[Evidence], Task]] = {
     "tlc": _build_tlc,
     "study": _build_study,
 }
+"""For the first word of a line of evidence, the function that builds its task."""

@@ -1,4 +1,10 @@
-"""Small sample jobs that together call every kernel. `precede warm-cache` runs them to fill the cache."""
+"""Small sample jobs that together call every kernel. `precede warm-cache` runs them to fill the cache.
+
+A *kernel* is an inner loop, written in Python, that precede compiles to native code at its first call and then keeps on
+disk. It is compiled for the types of its arguments, so the way to compile it ahead of time is to call it. Most kernels
+are reached by the tiny commands in `COMMANDS`. The functions `exercise_...` reach those that only large jobs need, by
+calling the internals of an engine directly. No result is used, so the inputs need not mean anything.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +54,7 @@ m2: 1 -> 2
 m3: 2 -> 3 after m2
 arrive at 3: m3, m1
 """
+"""A script of sends and arrivals, for `check --scenario`."""
 
 SAMPLE_LOG = {
     "overtaken by a chain": "a send m1 c, a send m2 b, b deliver m2, b send m3 c, c deliver m3, c deliver m1",
@@ -182,6 +189,7 @@ def exercise_spark_tasks() -> None:
         with LimitMonitor(Limits(), None) as watch:
             run = SparkSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [], folder, {})
             run.restore(records)
+            # Stands in for Spark: it runs both halves of a shuffle in this process.
             jobs: Any = SimpleNamespace(
                 broadcast=lambda value: SimpleNamespace(value=value),
                 cores=lambda: 1,

@@ -1,9 +1,11 @@
-"""Measures the serial share of a check: its time if workers answered at once, divided by its time with one worker.
+"""A tool for developers: measures the part of a check's time that more cores cannot shorten (Amdahl's serial share).
 
     python -m precede.checker.cli.serial_share ks --processes 4 --sends 4
 
-A first run stores the workers' replies in files. Later runs read those files instead of asking a worker, so two cores
-show the time that is left with any number of cores. Both times are those of whole processes, start-up included.
+A check sends blocks of calls of the model to worker processes. The serial share is its time if those answered at once,
+divided by its time with one worker. A first run stores the workers' replies in files, and later runs read those files
+instead of asking a worker. So two cores show the time that is left with any number of cores. This module starts itself
+as the measured process, in which it patches the pool of workers. All times include start-up.
 """
 
 from __future__ import annotations
@@ -54,6 +56,7 @@ def _run_with_stored_replies(folder: Path) -> None:
 
     ask_worker = _Worker.exchange
 
+    # These two replace the methods that send a request to a worker, and that record how long a kind of call takes.
     def exchange(worker: _Worker, request: bytes) -> bytes:
         file = folder / f"{len(request)}-{zlib.crc32(request)}"
         if file.exists():

@@ -83,6 +83,7 @@ class Child:
     """The parent's handle on the child process."""
 
     def __init__(self, process: int, reader: int) -> None:
+        """`process` is the id of the child, and `reader` the pipe on which it sends `ALIVE` and `CODE`."""
         self.process = process
         self.is_stuck = False
         """Whether the child was killed because it did not answer a ping."""

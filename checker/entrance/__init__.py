@@ -184,6 +184,9 @@ _MODULES = {
     "tlc_all": "api.tlc_manifest",
     "validate": "api.trace_replay",
 }
+"""For each public name, the module below `precede.checker` that defines it. The imports above are for type checkers
+only; at run time `_load` imports a module when one of its names is first used.
+"""
 
 
 def _load(name: str) -> Any:
@@ -203,24 +206,28 @@ def __dir__() -> list[str]:
 
 
 def _render_html(value: Any) -> str:
+    """Return what a notebook shows for a result or a trace."""
     from precede.checker.output.viewer.notebook import render_in_notebook
 
     return render_in_notebook(value)
 
 
 def _render_page(result: Any) -> str:
+    """Return the HTML page that the option `html` writes for a result."""
     from precede.checker.output.viewer.result_pages import render_result_page
 
     return render_result_page(result)
 
 
 def _parse_problem(arguments: Sequence[str]) -> Any:
+    """Return the verification problem that these arguments of `precede check` describe."""
     from precede.checker.cli.commands.check import parse_check
 
     return parse_check(arguments).build_problem()
 
 
 def _parse_evidence(row: Any, evidence: Any) -> Any:
+    """Return the task that runs `evidence`, a command line that supports a paper's claim, the `row` of the registry."""
     from precede.checker.cli.evidence import build_task
 
     return build_task(row, evidence)
@@ -234,7 +241,8 @@ def _let_signals_cancel_proofs() -> None:
     installed.append(Cancellation(defer_interrupts, deliver_interrupts, cancel_on_signal))
 
 
-sys.meta_path.insert(0, AliasFinder())
+sys.meta_path.insert(0, AliasFinder())  # keeps the module paths of earlier releases importable
+# Lower layers may not import the viewer or the command line, so they call them through these lists of callbacks.
 html_renderers.append(_render_html)
 page_renderers.append(_render_page)
 problem_parsers.append(_parse_problem)

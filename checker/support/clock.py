@@ -1,4 +1,8 @@
-"""The clock of time limits, which does not count activities outside a search, such as compiling a kernel."""
+"""The clock on which --time-limit is measured. It stands still while precede does something other than searching.
+
+The main case is the compilation of an inner loop (a *kernel*) at its first use: otherwise the same check would run out
+of time on its first run, and finish on its second.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,11 @@
 
 The table maps an old module to `[new module, {old name: new name}]`, all below `precede`. A name that went to yet
 another module is written `module:name`. Only a failed look-up reads the table.
+
+For example, the row `"checker.question": ["checker.core.problem", {"Question": "Problem"}]` lets `from
+precede.checker.question import Question` give the class `Problem`, with a DeprecationWarning. The package `precede`
+installs `AliasFinder` as an import hook. For a module that has moved, it makes a `ModuleAlias`; to a module that still
+exists, it adds a `__getattr__` that knows the old names.
 """
 
 from __future__ import annotations

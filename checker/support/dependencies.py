@@ -1,4 +1,8 @@
-"""Names the package that a lean install lacks, which has only what `precede.runtime` needs."""
+"""Turns the failed import of a dependency into one line that says what to install.
+
+An application that only uses `precede.runtime` may install precede with `--no-deps`, without Spark, Z3 and the other
+large packages. If somebody then runs a command, they get this line instead of a traceback.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Exit codes and the errors that a user can meet (docs/reference/cli.md). Only `cli` turns errors into text."""
+"""The exit codes of all commands, and the errors that a user can meet (docs/reference/cli.md).
+
+The constants are the exit codes of results: 0 if the properties hold, 3 if the search was incomplete, and 11 to 13 for
+violations. Each class of error has an exit code too. Code raises an error with one line for the user, and only `cli`
+prints it. A *model* is the user's algorithm, and its *contract* the rules that its methods must follow.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Callbacks from lower layers to the interfaces. It imports nothing of precede, since every command loads it."""
+"""Lists of callbacks, through which lower layers reach the viewer and the command line, which they may not import.
+
+An upper layer appends a function at start-up, and a lower one calls it: `html_renderers[-1](result)`. This module
+imports nothing of precede, since every command loads it.
+"""
 
 from __future__ import annotations
 
@@ -16,13 +20,19 @@ html_renderers: list[Callable[[object], str]] = []
 """Functions that render a result or a trace for a notebook; the last one is used. The package `precede` adds one."""
 
 page_renderers: list[Callable[[Any], str]] = []
-"""Likewise, for the page that the option `html` writes for a result."""
+"""Functions that return the HTML page which the option `html` writes for a result. The last one is used."""
 
 problem_parsers: list[Callable[[Sequence[str]], Any]] = []
-"""Likewise, for the `Problem` that arguments of `precede check` describe. A refuted claim names its run that way."""
+"""Functions that turn arguments of `precede check` into a `Problem`. The last one is used.
+
+The refutation of a paper's claim describes its counterexample by such arguments.
+"""
 
 evidence_parsers: list[Callable[[Any, Any], Any]] = []
-"""Likewise, for the task that executes a command line in a row of the claims registry."""
+"""Functions that return the task for a command line that serves as evidence for a paper's claim. The last one is used.
+
+They get the claim's row in the registry of claims, and the piece of evidence.
+"""
 
 
 def notify(notice: str) -> None:

@@ -1,7 +1,10 @@
-"""Declares each option of a job once, as a field of a dataclass.
+"""Declares each option of a job, such as a check or an audit, once: as a field of a dataclass.
 
-The declaration gives the command-line flag with its help, the Python keyword, and the values that both accept. So a
-command and its Python function report a mistake with the same line.
+    seeds: int = option(3, "Runs of each model.", Integer(1, 100), "N")
+
+This gives the command-line flag `--seeds N` with its help, the Python keyword `seeds`, and the values that both accept.
+So a command and its Python function report a mistake with the same line. The function builds the dataclass with
+`build_options(cls, locals())`, and the class calls `validate` on itself.
 
 An option takes effect or is refused: where a mode of the job would ignore it, the class calls `refuse_options`.
 """
@@ -51,6 +54,8 @@ class FilePath:
 Rule = Integer | Number | Duration | ByteCount | FilePath | tuple[str, ...]
 """The values that an option accepts; a tuple of strings lists them."""
 SEED = Integer(0, 2**63 - 1)
+TEXT_TYPES = ("str", "str | None", "str | Path", "str | Path | None", "Path | None", "tuple[str, ...]")
+"""The annotations of the fields that take only strings or paths. A dataclass keeps its annotations as text."""
 
 
 class Section(StrEnum):
@@ -154,6 +159,14 @@ def validate(options: Any, rules: Mapping[str, Rule] | None = None, without: Col
         declared = find_field(options, name)
         rule = declaration_of(declared).rule if rules is None else rules.get(name)
         require_allowed(keyword_of(declared), getattr(options, name), rule)
+        if declared.type in TEXT_TYPES and not _is_text(value := getattr(options, name), declared.default == ()):
+            raise UsageError(f"{keyword_of(declared)}={value!r}: give a string, as on the command line")
+
+
+def _is_text(value: Any, is_repeatable: bool) -> bool:
+    """Return whether a value, or each of a repeatable option, is a string or a path. None is left to the job."""
+    values = several(value) if is_repeatable or value is None else [value]
+    return all(isinstance(each, str | PathLike) for each in values)
 
 
 def require_allowed(keyword: str, value: Any, rule: Rule | None) -> None:
@@ -180,14 +193,16 @@ def require_allowed(keyword: str, value: Any, rule: Rule | None) -> None:
         if not (isinstance(value, Real) and 0 < float(value) < inf):
             raise UsageError(f"{keyword}={value!r}: give a positive number of seconds")
     elif isinstance(rule, FilePath):
-        if value is not None and not all(isinstance(path, str | PathLike) for path in several(value)):
+        if not _is_text(value, is_repeatable=isinstance(value, tuple)):
             raise UsageError(f"{keyword}={value!r}: give a path")
     elif isinstance(rule, tuple) and value not in rule:
         raise UsageError(f"{flag} {value}: choose one of {', '.join(map(str, rule))}")
 
 
 def several(given: Any) -> tuple[Any, ...]:
-    """Return one value, or several, as a tuple."""
+    """Return one value, or several, as a tuple; None is no value."""
+    if given is None:
+        return ()
     is_one = isinstance(given, str) or callable(given) or not isinstance(given, Iterable)
     return (given,) if is_one else tuple(given)
 

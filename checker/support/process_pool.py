@@ -1,7 +1,12 @@
 """A pool of worker processes, forked or spawned, that answer requests in bytes.
 
+A search uses it to spread the calls of a Python model over several cores, and `precede claims` to run whole jobs. The
+caller `submit`s tasks, and later `wait`s for each. A message on a pipe is its length in 8 bytes and then its content;
+an empty reply means that the worker has died.
+
 Each worker has a thread in the main process that passes it one request after another, so the main thread is free to run
-kernels. The last worker gets requests only while the main thread waits: together they keep N processors busy.
+the compiled loops of the search (kernels). The last worker, the *reserve*, gets requests only while the main thread
+waits: together they keep N processors busy.
 """
 
 from __future__ import annotations
@@ -41,6 +46,7 @@ _BOOTSTRAP = (
     "import pickle, sys; sys.path[:] = pickle.load(sys.stdin.buffer); "
     f"from {__name__} import _run_spawned; _run_spawned()"
 )
+"""The program of a spawned worker. It first takes over our `sys.path`, so that it imports the same code."""
 
 
 @dataclass(eq=False)
@@ -57,7 +63,10 @@ class Task:
 
 
 class _Worker:
-    """The main process's handle on a worker. `child` is None for a forked one."""
+    """The main process's handle on a worker: `writer` takes requests, and `reader` gives replies.
+
+    `child` is the spawned process, and None for a forked one.
+    """
 
     def __init__(self, pid: int, writer: IO[bytes], reader: IO[bytes], child: ManagedProcess | None) -> None:
         self.pid, self.writer, self.reader, self.child = pid, writer, reader, child
@@ -72,6 +81,7 @@ class _Worker:
                     fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
 
     def exchange(self, request: bytes) -> bytes:
+        """Send a request and wait for the reply, which is empty if the worker has died."""
         try:
             _write_message(self.writer, request)
             return _read_message(self.reader)
@@ -117,11 +127,15 @@ class ProcessPool:
         self._threads: list[threading.Thread] = []
         self._queue: deque[Task] = deque()
         self._group_owners: dict[str, _Worker] = {}
+        """For each group of tasks, the worker that took its first one."""
         self._dead_workers = 0
         self._lock = threading.Lock()
         self._has_tasks, self._main_waits = threading.Condition(self._lock), threading.Condition(self._lock)
+        """Ordinary workers sleep on the first condition, and the reserve on the second."""
         self._is_waiting = False
-        self._memory, self._measured_at = 0, 0.0
+        """Whether the main thread is in `wait`."""
+        self._memory, self._next_measurement = 0, 0.0
+        """The latest result of `memory`, and the time from which it is measured again."""
 
     def fork(self, count: int, prepare: Callable[[], Handler]) -> None:
         """Fork `count` workers, each of which calls `prepare`. This process must have no other thread."""
@@ -145,8 +159,8 @@ class ProcessPool:
             for pipe in pipes:
                 os.close(pipe)
             raise
-        requests, writer, reader, replies = pipes
-        if not pid:
+        requests, writer, reader, replies = pipes  # the worker keeps the outer two ends, and we the inner two
+        if not pid:  # in the worker
             try:
                 for pipe in (writer, reader, *(end.fileno() for w in self._workers for end in (w.writer, w.reader))):
                     os.close(pipe)
@@ -263,10 +277,10 @@ class ProcessPool:
 
     def memory(self) -> int:
         """Return the bytes of memory that the workers use, as measured a moment ago."""
-        if (started := time.monotonic()) >= self._measured_at:
+        if (started := time.monotonic()) >= self._next_measurement:
             self._memory = sum(own_memory(worker.pid) for worker in self._workers)
             # Reading the sizes of large workers is slow: spend at most a fiftieth of the time on it.
-            self._measured_at = started + max(MEMORY_INTERVAL, 50 * (time.monotonic() - started))
+            self._next_measurement = started + max(MEMORY_INTERVAL, 50 * (time.monotonic() - started))
         return self._memory
 
     def stop(self) -> None:

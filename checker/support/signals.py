@@ -285,6 +285,7 @@ class SignalListener:
         import socket  # only the prover needs it
 
         self.cancel: Callable[[], object] | None = None
+        """What makes the running native call return; None outside `cancel_on_signal`."""
         self._reader, self.wakeup_socket = socket.socketpair()
         self.wakeup_socket.setblocking(False)
         threading.Thread(target=self._listen, name="precede-signals", daemon=True).start()

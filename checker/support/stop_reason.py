@@ -1,4 +1,8 @@
-"""Why a search ended early: a `StopReason` for programs, attached to the sentence that people and JSON get."""
+"""Why a search ended early: a `StopReason` for programs, attached to the sentence that people and JSON get.
+
+A result has a field `stopped`, such as "the time limit of 60 s was reached", or None if the search finished. Its value
+is a `Stopped`: an ordinary string for printing, from which `reason_of` gets the cause without parsing the words.
+"""
 
 from __future__ import annotations
 

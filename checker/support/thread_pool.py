@@ -1,4 +1,9 @@
-"""A pool of threads for tasks that run without the interpreter lock, such as kernels."""
+"""A pool of threads for tasks that release the interpreter lock, such as the compiled loops (kernels) of a search.
+
+The work comes as a list of *phases*: the tasks of one phase run at the same time, and a phase begins only when the one
+before has ended. Unlike with a plain executor, the calling thread takes tasks too, and the threads go from phase to
+phase without returning to the caller.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +25,11 @@ class _Schedule:
     def __init__(self, phases: Sequence[Phase]) -> None:
         self._phases = deque(phases)
         self._ready: deque[Callable[[], object]] = deque()
+        """The tasks of the current phase that no thread has taken yet."""
         self._running = 0
         self._changed = threading.Condition()
         self.has_begun = threading.Event()
+        """Set once a thread has started to work."""
 
     def work(self) -> None:
         """Run tasks until all have been started. An error cancels the rest."""
@@ -36,6 +43,7 @@ class _Schedule:
             self.cancel()
 
     def _take(self) -> Callable[[], object] | None:
+        """Return the next task, waiting for the end of the current phase if need be; None if no task is left."""
         with self._changed:
             while not self._ready:
                 if not self._phases:

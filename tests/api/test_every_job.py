@@ -195,6 +195,8 @@ def test_a_notebook_shows_the_text_of_a_result_as_text(tmp_path):
     ("call", "message"),
     [
         (lambda: precede.run(RST(), reading="RST-1b"), "already has its readings"),
+        (lambda: precede.check("rst", groups=[[1, 2], [2, 3]]), "give a string"),
+        (lambda: precede.claims(4), "give a string"),
         (lambda: precede.bench(RST), "by its name"),
         (lambda: precede.bench("rst", sends=range(1, 9, 2)), "from fewer sends to more"),
         (lambda: precede.bench("rst", against="nusmv"), "choose one of tlc, spin"),

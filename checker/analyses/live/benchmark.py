@@ -1,6 +1,10 @@
-"""Measures the runtime: deliveries per CPU second, the model's share of them, and the time to drain a backlog.
+"""Measures `precede.runtime`, the library that runs a model over a real network (`precede bench --runtime`).
 
-All nodes run in this process, over TCP on loopback, and CPU time is that of the process, system calls included.
+`measure_throughput` gives the deliveries per CPU second, and the share of that time which the model itself takes. All
+nodes run in this process, over TCP on loopback, and CPU time is that of the process, system calls included.
+`measure_drains` times how a node clears a *backlog* of messages that all wait for one late message; with two sizes, it
+shows whether that time is linear. It needs no network: `Core` is a node without input and output, whose *frames* of
+bytes are passed on by hand.
 """
 
 from __future__ import annotations
@@ -75,6 +79,7 @@ def measure_throughput(name: str, processes: int, rounds: int) -> Throughput:
 
 
 def _plan_multicasts(model: Model, processes: int) -> dict[int, list[frozenset[int]]]:
+    """Return for each sender the destinations of its messages, in order. A message has about processes / 2 of them."""
     draw, members = random.Random(1), range(1, processes + 1)
     sends = DELIVERIES[processes] * 2 // processes**2
 
@@ -108,6 +113,7 @@ class _Stopwatch:
 
 
 async def _exchange(model: Model, plan: dict[int, list[frozenset[int]]]) -> list[Statistics]:
+    """Start a node for each process, carry out the plan, and return the statistics of each node."""
     listeners = {process: socket.create_server(("127.0.0.1", 0)) for process in plan}
     peers = {process: listener.getsockname() for process, listener in listeners.items()}
     expected = Counter(chain.from_iterable(chain.from_iterable(plan.values())))

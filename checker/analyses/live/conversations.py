@@ -1,6 +1,9 @@
 """The workload of `precede run`: one process asks a question, another answers it, and others hear both.
 
 Every process computes the same plan from the seed, so each knows what to send, and how many deliveries to expect.
+
+The answer causally follows the question, so a listener that hears the answer first has seen a violation of causal
+order. A model's `load` says whether it can send to one process, to all, or to any set; some also have fixed `groups`.
 """
 
 from __future__ import annotations
@@ -39,6 +42,7 @@ def plan_conversations(model: Model, processes: int, count: int, seed: int) -> l
         elif model.load != "broadcast":
             listeners = 2 if model.load == "unicast" else draw.randint(2, max(2, len(others)))
             others = draw.sample(others, min(listeners, len(others)))
+        # `others` now has all who hear the question. With unicasts, the listener is asked first, then the answerer.
         answerer = draw.choice(others)
         listening = frozenset(others) - {answerer}
         if model.load != "unicast":

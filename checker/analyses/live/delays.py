@@ -1,4 +1,8 @@
-"""A TCP proxy that delays the bytes of each connection at random, so that messages on different links overtake."""
+"""A TCP proxy that delays the bytes of each connection at random, so that messages on different links overtake.
+
+`precede run` puts one before each process, since loopback alone is so fast that an algorithm would never have to hold a
+message back.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +33,7 @@ class DelayingProxy:
         writer.close()
 
     async def _copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Pass on the bytes of one direction, each chunk at the time when it is `due`."""
         loop = asyncio.get_running_loop()
         delay = steady_until = due = 0.0
         with suppress(OSError):

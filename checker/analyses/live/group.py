@@ -1,4 +1,13 @@
-"""Starts the processes of `precede run`, follows their progress, and collects what they have measured."""
+"""Starts the processes of `precede run`, follows their progress, and collects what they have measured.
+
+Each process, a *member*, runs the model as one node and exchanges questions and answers with the others over TCP. This
+module talks to the members in lines of JSON on their standard input and output:
+
+- It sends each its `Assignment`, and each reports the "port" on which it listens.
+- It sends all ports; each connects, and reports how many deliveries are "expected" there.
+- It says "begin"; each keeps reporting how many messages it has "delivered".
+- It says "stop"; each reports its "latencies" and other totals, and ends.
+"""
 
 from __future__ import annotations
 
@@ -95,6 +104,7 @@ class _Group:
         self.children = children
         self._reports: list[dict[str, Any]] = [{} for _ in children]
         self._lines: SimpleQueue[tuple[int, str | None]] = SimpleQueue()
+        """What the members have written, as (index of the member, line); None is the end of its output."""
         for index in range(len(children)):
             Thread(target=self._read_lines, args=(index,), daemon=True).start()
 
@@ -123,6 +133,7 @@ class _Group:
             raise error_type(f"process {index + 1}: {report['error']}")
 
     def await_all(self, field: str, seconds: float) -> list[dict[str, Any]]:
+        """Wait until every member has reported `field`, and return all reports. Raises ModelError after `seconds`."""
         deadline = time.monotonic() + seconds
         while silent := [index for index, report in enumerate(self._reports) if field not in report]:
             if time.monotonic() > deadline:
@@ -135,7 +146,7 @@ class _Group:
     def follow(
         self, expected: int, patience: float, time_limit: float | None, on_text: Callable[[str], None]
     ) -> str | None:
-        """Wait for the deliveries. Return why they were not all made, if so."""
+        """Wait for the deliveries, but at most `patience` seconds for the next. Return why not all were made, if so."""
         interrupts: list[object] = []
         started = last_progress = time.monotonic()
         delivered = 0

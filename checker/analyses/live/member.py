@@ -1,7 +1,9 @@
-"""One process of `precede run`. It exchanges lines of JSON with its parent, `group`.
+"""One of the processes of `precede run`, a *member*. It runs the model as a node, and talks to the others over TCP.
 
-It reads an `Assignment`, writes its port, reads all ports, writes that it is connected, and reads the word to begin.
-Then it reports its progress until its input ends, and writes a last report. A failure is the line {"error": text}.
+All members compute the same plan of *conversations*, in which one asks a question and another answers it. Each does its
+part, and records how long messages took. It is controlled by its parent (`group.py`) through lines of JSON: it reads an
+`Assignment`, writes its port, reads all ports, writes that it is connected, and reads the word to begin. Then it
+reports its progress until the word to stop, and writes a last report. A failure is the line {"error": text}.
 """
 
 from __future__ import annotations
@@ -33,7 +35,13 @@ MAX_REPORTED_WAITING = 5
 
 
 class Assignment(NamedTuple):
-    """What a member is to do. `fields` are the model's readings and parameters; times are in seconds."""
+    """What a member is to do, as process `me` of `processes`.
+
+    `model` names the model, and `fields` has values for its parameters and other fields; or else `pickled` is the model
+    itself, from `pickle_model`. The group asks `questions` in all, with payloads of `size` bytes. `interval` is the
+    mean pause between two questions of a process, and `delay` the mean delay of a link, in seconds. The members prove
+    to each other that they know the `secret`. `log` is the file for this member's sends and deliveries.
+    """
 
     model: str
     fields: dict[str, Any]
@@ -84,6 +92,8 @@ def _load_assigned_model(assignment: Assignment) -> Model:
 
 
 class _Member:
+    """Runs one node, with four tasks: ask questions, listen, answer, and report the progress."""
+
     def __init__(self, assignment: Assignment, output: TextIO) -> None:
         self._assignment, self._output = assignment, output
         self._model = _load_assigned_model(assignment)
@@ -91,14 +101,18 @@ class _Member:
         self._draw = random.Random(f"{assignment.seed}:{assignment.me}")
         self._latencies: list[float] = []
         self._due_answers: asyncio.Queue[int] = asyncio.Queue()
+        """The conversations, numbered from 1, that this member has yet to answer."""
         self._last_delivery = 0.0
+        """The time of the latest delivery, in seconds since 1970."""
         self._delivered: set[tuple[int, int]] = set()
+        """The delivered messages, as (sender, number)."""
         self._repeated: str | None = None
         """The first message that was delivered twice."""
 
     async def run(self) -> None:
         assignment = self._assignment
         async with AsyncExitStack() as stack:
+            # The others connect to `public`: the node's own socket, or a proxy before it that adds the delays.
             listener = public = socket.create_server((HOST, 0))
             if assignment.delay:
                 public = socket.create_server((HOST, 0))

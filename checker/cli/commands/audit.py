@@ -1,4 +1,8 @@
-"""`precede audit`: check the message logs of a real system for violations of causal order."""
+"""`precede audit`: check the message logs of a real system for violations of causal order.
+
+The flags are the fields of `AuditOptions`, and `run_audit` does the work. `EPILOG` ends the help page; its last table
+is the key to the codes with which a report names defects of a log. KS, RST and SES are published algorithms.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""`precede check`, and the hidden commands that are other names for its modes."""
+"""`precede check`, and the hidden commands that are other names for its modes.
+
+The flags are the fields of `CheckOptions`, and `run_check` does the work. `program_options` adds --program and the
+flags that go with it, and `run_options` adds --trace, --open and --ascii. `bounded`, `seek` and `sizes` were commands
+of their own in earlier releases, and still work.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +35,7 @@ def check(trace_target: str | None, json_target: str | None, **values: Any) -> i
 
 
 def _make_alias(name: str, flag: str, **defaults: Any) -> click.Command:
+    """Return a hidden copy of `check` with other `defaults`. `flag` is how `check` itself selects that mode."""
     summary = f"Run `precede check {flag}`."
     return click.Command(name, {"default_map": defaults}, check.callback, check.params, summary, hidden=True)
 

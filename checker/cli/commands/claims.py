@@ -1,7 +1,9 @@
-"""`precede claims`: decide the papers' claims and readings from the evidence in the registry.
+"""`precede claims`: decide whether the statements of the modelled papers are true.
 
-`readings` and `findings` are hidden names for two of its modes. A *row* of the registry (checker/papers/registry/) is a
-claim of a paper or a reading. Its evidence is a list of commands with expected outcomes.
+The *registry* (checker/papers/registry/) has a *row* for each claim of a paper, and for each *reading*: an
+interpretation of an ambiguous step of an algorithm. A row has an expected verdict, and as evidence a list of commands
+with their expected outcomes. This command runs them, or only prints what is registered (--list, --findings, --pages).
+`readings` and `findings` are hidden names, from earlier releases, for two of these modes.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ verdict_options = apply_options(
     declared_options(ClaimsOptions, "witnesses", "keep"),
     json_option,
 )
+"""The parameters that `claims` and `readings` share."""
 
 
 @click.command()

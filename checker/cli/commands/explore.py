@@ -1,4 +1,8 @@
-"""`precede explore`: explore a model on Spark, and store the state space as Parquet tables."""
+"""`precede explore`: explore a model on Spark, and store the state space as Parquet tables.
+
+The flags are the fields of `ExploreOptions`, and `run_exploration` does the work. A *level* is the set of states at one
+depth of the breadth-first search.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""`precede list`: the models with their assumptions, parameters and readings (interpretations of ambiguous steps)."""
+"""`precede list`: an overview of the built-in algorithms, or all that is known about the named ones.
+
+`_describe_model` collects the facts about a model as a JSON object, an *entry*, and the text is formatted from these
+entries. A model's *load* says whom its messages may address, and its *readings* are the interpretations of ambiguous
+steps in its paper. "claims" are the paper's statements that can be checked, and "check_defaults" the options that
+`precede check` adds for this model.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +20,7 @@ from ..common import completion
 from ..common.options import STDOUT, json_option, probe_targets, write_json
 
 VARIANT_OF = {variant: name for name, variants in VARIANTS.items() for variant in variants}
+"""For each model that is a variation of another, such as ks-lookahead, the name of that one."""
 
 
 @click.command("list")

@@ -1,4 +1,8 @@
-"""`precede run`: run a model in real processes, and audit their logs."""
+"""`precede run`: run a model in real processes, and audit their logs.
+
+The flags are the fields of `LiveRunOptions`, and `run_live` does the work. `run_options` adds --trace, --open and
+--ascii.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""`precede minimal`: check that a model stores only the dependency information that causal order needs."""
+"""`precede minimal`: check that a model stores only the dependency information that causal order needs.
+
+That information is in the states of the processes, and in the *copies*: the messages on their way to one destination.
+The flags are the fields of `MinimalityOptions`, and `run_minimality_check` does the work.
+"""
 
 from __future__ import annotations
 

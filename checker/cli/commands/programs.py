@@ -1,4 +1,9 @@
-"""Real programs in place of models: the option --program, `precede node` and `precede trace inputs`."""
+"""The parts of the command line that deal with real programs, which precede can check in place of a model.
+
+Such a program reads one line of JSON for each event, and answers with one line. The decorators `program_options` and
+`takes_program` add --program to a command. `precede node` prints a program to start from, and `precede trace inputs`
+prints the lines that a program has read in a recorded run. A *replica* is a program or class that wraps a CRDT library.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +21,7 @@ from ..common.declared_options import declared_options
 from ..common.options import trace_file
 
 PROGRAM_FIELDS = ("program", "merge_states", "black_box", "timers", "atomic", "answer_limit")
+"""The fields of `CheckOptions` that concern programs."""
 EXAMPLES = {
     "python": "node.py",
     "javascript": "node.js",
@@ -25,6 +31,8 @@ EXAMPLES = {
     "maelstrom": "maelstrom.py",
     "runtime": "runtime_node.py",
 }
+"""The file in programs/examples/ for each argument of `precede node`. `WRAPPERS` names the further ones, for replicas.
+"""
 
 
 def program_options(*more: str) -> Callable[[click.Command], click.Command]:

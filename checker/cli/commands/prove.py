@@ -1,4 +1,9 @@
-"""`precede prove`: prove a model, or the claims of the papers, for any number of processes and messages."""
+"""`precede prove`: prove a model, or the claims of the papers, for any number of processes and messages.
+
+These are two jobs, and the arguments tell them apart. For a model, `run_proof` looks for an invariant. For claims, such
+as the theorem C-KS-T4, `run_claim_proofs` lets Z3 check proofs that come with precede. Each job refuses the options of
+the other.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +27,7 @@ from ..common.result_output import report, run_job
 prove_options = apply_options(
     click.argument("ids", nargs=-1, metavar="[MODEL | CLAIM...]"),
     declared_options(ProveOptions, without=("crashes", "partial_sends")),
+    # --crash may be given without a number.
     declared_option(ProveOptions, "crashes", is_flag=False, flag_value=1, show_default=False),
     declared_option(ProveOptions, "partial_sends"),
     run_options,
@@ -59,6 +65,7 @@ def prove(
     outcome = run_job(run_proof, options, trace_target, json_target)
     try:
         exit_code = report(outcome, trace_target, json_target)
+        # A violation that only a random run of hundreds of messages has found is not printed.
         if trace_target is None and outcome.trace and outcome.long_runs and outcome.long_runs.violation:
             console_for(json_target).print("\n--trace FILE writes the counterexample, which is too long to show")
         return exit_code

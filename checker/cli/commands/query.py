@@ -1,4 +1,8 @@
-"""`precede query`: run SQL on the tables that `precede explore` has written."""
+"""`precede query`: run SQL on the tables in which `precede explore` has stored the states and steps of a model.
+
+`run_query` computes the rows, and writes the files of --csv and --parquet. This module decides what goes to standard
+output: a table if no other output was asked for, or else the CSV or the JSON whose file is "-".
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""`precede step`: serve the interactive stepper, in which the user chooses the steps of a run."""
+"""`precede step`: serve a web page on which the user chooses the steps of a run, one by one.
+
+The server is in `output/stepper/`. `model_options` adds MODEL and its bounds, and with `takes_program` the model may
+also be a real program. A *scenario* is a script of sends and arrivals.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""`precede study`: simulate algorithms under load, to measure what their control information costs at scale.
+"""`precede study`: simulate algorithms under load, to measure what the data that they add to messages costs at scale.
 
-The studies of the papers run on Spark. `simulate`, `throughput` and `compare` run without it.
+There is a subcommand for each of `STUDIES`, which repeats the experiments of a paper on Spark; `claims`, `plots` and
+`columns` are about its stored results. `simulate`, `throughput` and `compare` need no Spark. The flags are the fields
+of the option classes in `api`, which also has the functions that do the work.
 """
 
 from __future__ import annotations
@@ -31,6 +33,9 @@ STUDIES = {
     "gk": "Measure what the semantic order of Gambhire and Kshemkalyani gains over causal order.",
     "ks": "Measure the overhead of Kshemkalyani and Singhal as a fraction of RST's, and for many processes.",
 }
+"""The help of each study, by its name. RST, PRS and KS are published algorithms, named by the initials of their
+authors.
+"""
 
 
 @click.group()
@@ -156,6 +161,7 @@ class LoggedProgress(ProgressLine):
     """A progress line that also writes to a file or pipe, at growing intervals."""
 
     due, pause = 0.0, 1.0
+    """The `time.monotonic()` from which the next line may be written, and the seconds of the pause after it."""
 
     def update(self, text: str) -> None:
         """Show the text, unless another one was shown a moment ago."""

@@ -1,4 +1,9 @@
-"""`precede tlc`: check any specification, cross-check a model, or with --all do every run of tla/manifest.toml."""
+"""`precede tlc`: run TLC, the model checker of TLA+. One name stands for three Click commands.
+
+`tlc` checks any specification, or compares TLC's result for a model with precede's own. `tlc_which` (--which) says
+which TLC is used. `tlc_all` (--all) repeats the runs in the *manifest*, tla/manifest.toml, which lists what TLC must
+find for the bundled specifications. They take different options, so `TlcCommand` chooses one before parsing.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""`precede trace`: show, draw, replay, validate, shrink, export or import recorded runs, or write them as pages."""
+"""`precede trace`: the subcommands that show, draw, replay, shrink, export or import recorded runs.
+
+A trace file holds one run, usually a counterexample. It is either a `Trace`, the run of a model, of a program or of
+replicas of a CRDT library; or a `TlaTrace`, the run of any TLA+ specification. The latter has only variables, so the
+*hints* --messages, --sender and --receiver can say which of them hold the messages. Each subcommand checks its
+arguments, calls the code in `output/`, `render/` or `api/`, and writes the file. They import that code late, so that
+the command line starts quickly.
+"""
 
 from __future__ import annotations
 
@@ -47,6 +54,7 @@ if TYPE_CHECKING:
 message_options = declared_options(SpecOptions, "messages", "sender", "receiver")
 
 FIGURE_ENDINGS = {".svg": "svg", ".pdf": "pdf", ".png": "png", ".tex": "tikz", ".tikz": "tikz"}
+"""The format of a drawing, by the ending of its file. `EXPORT_ENDINGS` is the same for `trace export`."""
 EXPORT_ENDINGS = {
     **{".json": "itf", ".itf": "itf", ".log": "shiviz", ".mmd": "mermaid", ".mermaid": "mermaid"},
     **{".dot": "dot", ".gv": "dot", **FIGURE_ENDINGS, ".py": "python", ".tla": "tla"},
@@ -74,6 +82,7 @@ def _apply_hints(trace: Trace | TlaTrace, hints: Mapping[str, str | None]) -> Tr
 
 
 def _read_any(file: Path, hints: Mapping[str, str | None]) -> Trace | TlaTrace:
+    """Read a trace of either kind, and apply the hints."""
     from precede.checker.tlc.traces.tla_trace import read_any_trace
 
     return _apply_hints(read_any_trace(file), hints)
@@ -124,6 +133,7 @@ def draw(file: Path, output: str, no_heading: bool, **hints: str | None) -> None
 
 
 def _write_figure(trace: Trace | TlaTrace, format: str, output: str, heading: bool = True) -> None:
+    """Draw the space-time diagram of a trace into `output`, which may be standard output."""
     from precede.checker.core.trace import Trace
     from precede.checker.output.interchange.tla_traces import to_message_trace
     from precede.checker.render.figures import draw_figure
@@ -247,6 +257,7 @@ def export(file: Path, format: str | None, output: str, model: str | None, **hin
         raise click.UsageError(f"Missing option '--to': -o {output} names no format. Choose from: {', '.join(FORMATS)}")
     if format in (None, "python", "javascript") and isinstance(trace, Trace) and trace.is_of_replicas:
         return _write_bug_test(trace, format, output, model)
+    # The texts by file ending. Only TLA+ has a second one, the configuration.
     (main, text), *others = export(trace, format or "python", name, model).items()
     if output == STDOUT:
         click.echo(text, nl=False)
@@ -288,6 +299,7 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     from precede.checker.output.interchange.trace_import import import_trace
 
     hints = {name: values.pop(name) for name in ("messages", "sender", "receiver")}
+    # It is called only for a file that does not describe its own model; the cache's counter tells whether it was.
     load_problem = cache(lambda: build_problem(model or "", **values))
     trace = _apply_hints(import_trace(file, model, load_problem), hints)
     if not isinstance(trace, Trace) and any(value not in (None, (), "forbidden") for value in values.values()):
@@ -338,8 +350,9 @@ def html(
         needed = f"the trace of a model: {files[0]} is a run of a TLA+ specification, which no model can follow"
         reject_options(needed, "model", "program", "beside", "max_states")
     second = None if beside is None else load_model(beside, readings, settings)
+    # A page holds nearby states into which the reader can branch. The traces share the limits on states and bytes.
     share = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
-    documents = []
+    documents = []  # the data of the page for each trace; "called" is its title
     with ProgressLine() as progress:
         for file, trace in zip(files, traces, strict=True):
             progress.update(f"{file.name}: exploring the states around the run")

@@ -1,4 +1,8 @@
-"""`precede warm-cache` compiles all kernels ahead of their first use."""
+"""`precede warm-cache` compiles all kernels ahead of their first use.
+
+A *kernel* is an inner loop that precede compiles from Python to native code. The command runs small sample jobs that
+call each one (`kernel_workloads.py`), which leaves their code in the cache on disk.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Builds Click's options from the fields that `support.options.option` declares."""
+"""Builds Click's options from the dataclass in which a job declares its options.
+
+A job has fields such as `seeds: int = option(3, "help", Integer(1, 100), "N")`, which also serve its Python function.
+`@declared_options(JobOptions)` turns each into a flag, here `--seeds N`, with the help, the default and the accepted
+values (the field's `Rule`). The command then gets the values under the names of the fields, and can pass them to the
+dataclass.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +40,7 @@ COMPLETIONS = {
     **dict.fromkeys(("readings", "readings_a", "readings_b"), completion.readings),
     "properties": completion.properties,
 }
+"""The function for shell completion, by the name of a field."""
 SHORT_FLAGS = {"verbose": ["-v"]}
 
 
@@ -135,6 +142,7 @@ def declared_options(options_type: type, *names: str, without: Collection[str] =
 
 
 def _choose_type(rule: Rule) -> Any:
+    """Return the Click type that parses the values of a rule."""
     match rule:
         case Integer():
             return IntegerOrWord(rule.words) if rule.words else int

@@ -1,4 +1,8 @@
-"""Rules for options that belong to one mode of a command, such as `bench` with a range of sends."""
+"""Refuses options that the selected mode of a command would ignore, such as `claims --output` without --findings.
+
+The functions ask Click which parameters the user has typed, so they also notice one that is given its default value.
+Their `mode` is a phrase for the error message, such as "--findings".
+"""
 
 from __future__ import annotations
 

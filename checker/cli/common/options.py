@@ -1,4 +1,9 @@
-"""Options that several commands share, and helpers for their output files."""
+"""Click decorators for the options that several commands share, and helpers for their output files.
+
+A *target* is the value of --json or --trace: a file name, "-" for standard output, or None if the option was not given.
+`option_in` is `click.option` with a heading for the help page, and `declared_options` takes options from the dataclass
+of a job.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +28,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
 __all__ = ["DEFAULT_PROCESSES", "DEFAULT_SENDS", "Problem", "build_problem"]
+"""Names from `core` that commands, and programs written for earlier releases, import from here."""
 
 STDOUT = "-"
 OPEN = "--open"
@@ -37,10 +43,12 @@ json_option = option_in(
 
 
 def _remember_open(ctx: click.Context, param: click.Parameter, is_given: bool) -> None:
+    """Record --open in the context, where the code that prints the result finds it."""
     ctx.meta[OPEN] = is_given
 
 
 def _select_ascii(ctx: click.Context, param: click.Parameter, is_given: bool) -> None:
+    """Set the variable that the drawing code reads, until the command ends."""
     if is_given and not os.environ.get("PRECEDE_ASCII", "").strip("0"):
         os.environ["PRECEDE_ASCII"] = "1"
         ctx.call_on_close(lambda: os.environ.pop("PRECEDE_ASCII"))
@@ -83,7 +91,9 @@ model_argument = click.argument("model", shell_complete=completion.models)
 system_options = declared_options(
     ProblemOptions, "processes", "sends", "sends_per_process", "dests", "groups", "channel", "self_addressed"
 )
+"""The size of the system, and its network."""
 variant_options = declared_options(ProblemOptions, "settings", "readings")
+"""The model's parameters, and the interpretations of ambiguous steps in its paper."""
 model_options = apply_options(model_argument, declared_options(ProblemOptions, without=("properties", "scenario")))
 problem_options = apply_options(model_options, declared_option(ProblemOptions, "properties"))
 

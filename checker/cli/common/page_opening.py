@@ -1,4 +1,8 @@
-"""Opens the page of a run in the browser (--open), and tells the user the command that does so."""
+"""Shows a counterexample in the browser, as an HTML page on which the user can step through the run.
+
+With --open, `open_run` writes that page and opens it. Without it, `page_command` gives the command line that would do
+so, which is printed under a violation.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +22,7 @@ if TYPE_CHECKING:
     from precede.checker.tlc.traces.tla_trace import TlaTrace
 
 COMMAND_WIDTH = 78
+"""A longer command is continued on the next line, after a backslash."""
 
 
 def open_run(trace: Trace | TlaTrace) -> str:
@@ -26,6 +31,7 @@ def open_run(trace: Trace | TlaTrace) -> str:
     from precede.checker.output.viewer.comparison import build_view
     from precede.checker.output.viewer.notebook import MAX_BRANCH_STATES
 
+    # The data of the page: the run, and some nearby states into which the user can branch. "called" is its title.
     document = build_view(trace, "", _own_model(), MAX_BRANCH_STATES)
     return open_page(write_temporary_page(render_page([document], document["called"])))
 

@@ -1,4 +1,9 @@
-"""Runs the job of a command and writes its result: the text, and the files of --trace and --json."""
+"""Runs the job of a command and writes its result: the text, the files of --trace and --json, and the page of --open.
+
+Most commands are one call of `run_and_report`. Its `dispatcher` is the function in `api` that does the job, such as
+`run_check`. `trace_target` and `json_target` are the values of the two options, or None; a *trace* is a recorded run,
+usually a counterexample.
+"""
 
 from __future__ import annotations
 
@@ -59,6 +64,7 @@ def report(result: JobResult, trace_target: str | None, json_target: str | None)
             out.print(f"\nno counterexample or other run to record, so nothing was written to {trace_target}")
 
     def offer_page(error: type[BaseException] | None, *_: object) -> None:
+        """Open the page of the run, or say how to. As an exit callback, it gets the error of an earlier output."""
         if error is not None:
             return
         if is_open_requested():
@@ -78,6 +84,7 @@ def report(result: JobResult, trace_target: str | None, json_target: str | None)
 
 
 def _has_run(result: JobResult, trace_target: str | None) -> bool:
+    """Return whether there is a run worth offering as a page: a counterexample, or one that --trace has asked for."""
     is_violated = result.exit_code in (VIOLATED, STUCK, UNFAIR_CYCLE)
     with suppress(PrecedeError):  # a run that cannot be recorded has no page
         return (is_violated or trace_target is not None) and result.trace is not None

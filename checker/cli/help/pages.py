@@ -1,4 +1,9 @@
-"""Help pages: `--help` with everything and `-h` for one screen, their groups of commands and options, and examples."""
+"""The layout of the help pages: `--help` shows everything, and `-h` a summary that fits one screen.
+
+Click's own pages have no examples, list all options in one block, and sort the commands by name. `improve_help`
+replaces the formatting methods of an existing command, so that its pages begin with examples and list options under
+headings. `GroupedCommands` lists the commands of `precede` by purpose.
+"""
 
 from __future__ import annotations
 
@@ -49,6 +54,7 @@ COMMAND_GROUPS = {
         "schema": "Print the JSON Schema of a result or a trace.",
     },
 }
+"""For each heading of the main page, its commands with one sentence each."""
 
 MAX_UNGROUPED = 15
 """A command with more options than this lists them under the headings of `Section`."""
@@ -78,6 +84,7 @@ def _list_parameters(command: click.Command, short_help: click.Option, ctx: clic
 
 
 def _show_summary(name: str, ctx: click.Context, parameter: click.Parameter, is_given: bool) -> None:
+    """Print the page of `-h` and exit. Click calls this for every command line, so it must look at `is_given`."""
     if not is_given or ctx.resilient_parsing:
         return
     command, formatter = ctx.command, ctx.make_formatter()

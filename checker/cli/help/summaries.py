@@ -40,7 +40,7 @@ def select_common_options(command: click.Command, name: str) -> list[click.Optio
 
 
 def summarize_description(command: click.Command) -> str:
-    """Return the first paragraph of a command's description, and the first of its tables."""
+    """Return the first paragraph of a command's description, and its first table (marked by a backspace)."""
     first, *others = inspect.cleandoc(command.help or "").split("\n\n")
     tables = [paragraph for paragraph in others if paragraph.startswith("\b")]
     return "\n\n".join([first, *tables[:1]])

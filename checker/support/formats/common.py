@@ -1,4 +1,13 @@
-"""The class `Format`, and groups of fields that several formats share."""
+"""The class `Format`, which declares one kind of JSON document, and groups of fields that several formats share.
+
+A field is declared as `"path": (type, "description")`. The path `bounds.sends` is the field `sends` of the object
+`bounds`, and `[]` stands for every item of a list. `Added` marks a field that earlier releases lack, and `NotRequired`
+one that may be absent. A format includes a group with `**BOUNDS_FIELDS`.
+
+In the descriptions, a *replica* is an instance of a CRDT library, a *signal* is a control message, and a *copy* is a
+message to one destination. A *reading* is an interpretation of an ambiguous step in an algorithm's paper, and a letter
+names it. TLC is the model checker of TLA+.
+"""
 
 from __future__ import annotations
 
@@ -108,6 +117,7 @@ SENDING_FIELDS: Fields = {
     "sending.explanation": (str | None, "which send is blocked, or null"),
     "sending.stopped": (str | None, "what stopped the search for these figures, or null"),
 }
+"""Whether the algorithm lets processes send. One that blocks all sends would satisfy causal order vacuously."""
 
 TLC_COMPARISON_FIELDS: Fields = {
     "comparison": (list | None, "the figures of both side by side, or null without TLC"),

@@ -1,7 +1,12 @@
-"""The schema of the JSON result of `precede claims` and `precede readings`: a verdict with evidence for each row.
+"""The JSON format of `precede claims`, which decides whether the statements of the modelled papers are true.
 
-A *row* is a claim of a paper, or a reading. The *registry* (`checker/papers`) lists all rows, with their expected
-verdicts and the checks that serve as evidence.
+The *registry* (`checker/papers`) has a *row* for each claim of a paper, and for each *reading*: an interpretation of an
+ambiguous step of an algorithm. A row has an expected verdict, and as *evidence* the checks and proofs that decide it.
+The document has the verdict that was found for each row. Among the properties, `exactness` means that no needless
+information is kept, and `false_waits` that no message waits without need.
+
+Each entry maps the path of a field to its type and description. In a path, `[]` stands for every item of a list.
+`Added` marks a field that earlier releases lack.
 """
 
 from __future__ import annotations

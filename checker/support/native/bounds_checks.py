@@ -1,7 +1,12 @@
-"""Runs kernels (Python functions compiled to native code) through `numba.njit` with bounds checks.
+"""A debugging mode for kernels, the Python functions that precede compiles to native code.
 
-`PRECEDE_BOUNDS_CHECKS=1` selects this mode. It uses neither `compiler` nor stored native code, so it also cross-checks
-them. Every process compiles its kernels anew; `NUMBA_OPT=0` makes that faster.
+precede's own compiler checks no array index, so a wrong one silently corrupts memory. With `PRECEDE_BOUNDS_CHECKS=1`,
+Numba compiles the kernels instead, and a wrong index raises IndexError. This mode uses neither `compiler` nor stored
+native code, so it also cross-checks them. Every process compiles its kernels anew; `NUMBA_OPT=0` makes that faster.
+
+Numba does not know our `Kernel` objects, nor the helpers that kernels call: `flat` (a one-dimensional view), `prefetch`
+(a hint to the processor's cache) and `KernelDispatch` (a choice of kernel by type). So each kernel is copied, with
+these globals replaced.
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
-"""Compiles a kernel (a function marked `@kernel`) with LLVM to self-contained native code.
+"""Compiles a kernel, a numeric Python function marked `@kernel`, with LLVM to self-contained native code.
 
-The code has the interface that `runtime` describes. Its entry function copies the numbers, and the address and shape of
-each array, to a frame on the stack (see `ir_builder.Record`), and calls the kernel as `translator` wrote it.
+`translator` turns the function into LLVM assembly. This module adds the entry point that Python calls, `void
+name(words, results)`, and has LLVM compile both. `words` has 64 bits for each argument, with tuples flattened: a number
+itself, or the address of a NumPy array object. The entry point unpacks these into the *frame*, an array on the stack
+that has each number, and each array's data address and shape. The kernel reads its arguments from there, and its
+results are written to `results`, one word each.
+
+A `Value` is a type with the LLVM registers that hold it. A `Record` is the type of a tuple in the frame, and a `Group`
+that of a tuple which the kernel has built.
 """
 
 from __future__ import annotations
@@ -30,6 +36,7 @@ from .runtime import DATA_OFFSET, MAX_RESULTS, CompiledKernel, Kernel
 from .translator import Module
 
 RESULT_TYPES = {"b": "bool", "i": "int64", "u": "uint64", "f": "float64"}
+"""The name of a result's type, by NumPy's letter for its kind."""
 
 ENTRY = """
 @ranks = private constant [{count} x i8] [{ranks}]

@@ -1,9 +1,13 @@
-"""Typed values of kernels, and the LLVM instructions (as text) that compute with them.
+"""The lowest part of the compiler of kernels: typed values, and the LLVM instructions (as text) that compute with them.
+
+A *kernel* is a numeric Python function that precede compiles to native code. `translator` walks its syntax tree and
+handles control flow; for each operation on numbers, arrays and tuples, it calls a method of `Builder`.
 
 A `Value` holds no number, but the names of the registers that will hold it at run time. Each method of `Builder`
-appends instructions and returns the value of their result. For integers in the registers %r1 and %r2,
-`binary("Add", a, b)` appends `%r3 = add i64 %r1, %r2` and returns `Value(INT, ("%r3",))`. Control flow is left to
-`translator`.
+appends instructions and returns the value of their result. For integers in the registers %r1 and %r2, `binary("Add", a,
+b)` appends `%r3 = add i64 %r1, %r2` and returns `Value(INT, ("%r3",))`. In LLVM, `i64` is an integer of either sign,
+`i1` a Boolean, and `getelementptr` computes an address; `zext` and `sext` widen with zeros or with the sign, and `nsw`
+and `nuw` promise that nothing overflows.
 
 The rules are Numba's, which `bounds_checks` cross-checks. Integers are 64 bits wide and wrap around. An operation is
 unsigned only if both operands are. `//` and `%` round down, and give 0 for a divisor of 0. Shift counts are taken
@@ -67,6 +71,7 @@ class Record:
     words. Passing a table therefore costs one register, however many arrays it has."""
 
     kind: type
+    """The tuple's class, which for a named tuple has the names of the items."""
     items: tuple[Type, ...]
 
     @cached_property
@@ -96,6 +101,7 @@ class Value(NamedTuple):
 
 
 NOTHING = Value(Group(()), ())
+"""The empty tuple, which is the result of a function that returns nothing."""
 
 _INTEGER_INSTRUCTIONS = {"Add": "add", "Sub": "sub", "Mult": "mul", "BitAnd": "and", "BitOr": "or", "BitXor": "xor"}
 _FLOAT_INSTRUCTIONS = {"Add": "fadd", "Sub": "fsub", "Mult": "fmul", "Div": "fdiv"}
@@ -211,6 +217,7 @@ class Builder:
     """Appends instructions to the basic blocks of one function."""
 
     has_negative_indices = True
+    """Whether a variable index may be negative. If not, the test for that is left out."""
 
     def __init__(self) -> None:
         self._numbers = count()

@@ -7,6 +7,9 @@ an `ArrayView`.
 
 Two differences remain, and kernels must not rely on either: arithmetic on two signed numbers wraps around only when the
 result is stored or cast, and a division by zero or an index out of range raises an error.
+
+A *kernel* is a numeric function that precede normally compiles to native code. `make_python_entry` returns what is
+called in place of that code: a copy of the function, whose arguments and globals are adapted in this way.
 """
 
 from __future__ import annotations
@@ -176,6 +179,7 @@ def _rebind(kernel: Kernel) -> FunctionType:
 
 
 def _adapt_global(value: Any) -> Any:
+    """Return what a kernel sees in place of a global: another kernel, a helper, NumPy, a cast or a constant."""
     if isinstance(value, Kernel):
         # Not rebound yet: this may be an attribute that only shares the name of the kernel that calls us.
         return lambda *arguments: _rebind(value)(*arguments)
@@ -196,6 +200,7 @@ _CASTS = {
     name: _cast_to(np.dtype(name))
     for name in ("bool", "bool_", "float64", "int8", "int16", "int32", "int64", "uint8", "uint16", "uint32", "uint64")
 }
+"""Replacements for casts such as `np.int32(x)`, by name."""
 
 _NUMPY = SimpleNamespace(**_CASTS, inf=np.inf, nan=np.nan, pi=np.pi, e=np.e)
 """What kernels may use of NumPy."""

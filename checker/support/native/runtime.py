@@ -1,5 +1,9 @@
 """Kernels as Python sees them, and the convention by which it calls their native code.
 
+A *kernel* is a numeric Python function that precede compiles, once for each combination of argument types. The
+decorator `@kernel` wraps it in a `Kernel`. At each call, that object packs (*marshals*) the arguments, looks up the
+*entry* for their types, which is the loaded code, and calls it.
+
 A compiled kernel takes two pointers: to its arguments as 64-bit words, and to space for its results. An integer is
 passed as it is, a float as its bits, and a tuple as its items in order. An array is passed as the address of the NumPy
 object, where the code finds the data and the shape (`DATA_OFFSET`).
@@ -119,6 +123,7 @@ class KernelDispatch:
         self.name = name
         self.parameters = parameters
         self.functions: dict[type, Callable[..., Any]] = {}
+        """The kernel for each class. The modules that define such kernels add them here."""
 
     def __call__(self, *arguments: Any) -> Any:
         """Dispatch in Python. In a kernel the compiler chooses the function instead."""
@@ -167,6 +172,7 @@ def _dtype_name(dtype: np.dtype[Any]) -> str:
 
 
 def _flatten_tuple(values: tuple[Any, ...], types: list[Any], parts: list[Any]) -> None:
+    """Append the nesting of a tuple to `types`, and its arrays and numbers, in order, to `parts`."""
     types.append(type(values))
     types.append(len(values))
     for value in values:

@@ -13,6 +13,10 @@ starts a block where they meet, in which `x` is a new float register. A *phi* in
 block from which control came.
 
 This subset is frozen: it does not grow (docs/internals/kernels.md says why).
+
+A *kernel* is a numeric Python function that precede compiles to native code. The instructions for single operations
+come from the base class `Builder`. A `Value` is a type with the registers that hold it; the types are `Number`,
+`Array`, `Record` (a tuple that Python has passed) and `Group` (a tuple that a kernel has built).
 """
 
 from __future__ import annotations
@@ -82,7 +86,7 @@ class Branches(NamedTuple):
 
 
 class Function(NamedTuple):
-    """A translated kernel: its LLVM name, its result type, and its definition without attributes."""
+    """A translated kernel: its LLVM name, its result type, and the first line and the body of its definition."""
 
     symbol: str
     result: Type
@@ -96,6 +100,7 @@ class Module:
     def __init__(self) -> None:
         self.functions: dict[tuple[Kernel, tuple[Type, ...]], Function] = {}
         self._active: set[Kernel] = set()
+        """The kernels that are being translated, by which recursion is noticed."""
 
     def call(self, builder: Builder, kernel: Kernel, arguments: Sequence[Value]) -> Value:
         """Emit a call of a kernel, which is translated first if these argument types are new."""
@@ -182,6 +187,7 @@ class _Translator(Builder):
         self.has_negative_indices = kernel.has_negative_indices
         self.globals = dict(referenced_values(kernel))
         self.variables: Variables = {}
+        """The value of each local variable on the path that is being translated."""
         self.exits: dict[type, list[Edge]] = {ast.Return: [], ast.Break: [], ast.Continue: []}
         """The paths that have ended in a `return`, `break` or `continue`, and wait to be joined at its target."""
 
@@ -395,6 +401,7 @@ class _Translator(Builder):
         return [self.convert(limit, INT if common == INT else UINT) for limit in limits]
 
     def assign(self, target: ast.expr, value: Value) -> None:
+        """Translate an assignment to a name, to a tuple of targets, or to an element or slice of an array."""
         match target:
             case ast.Name(name):
                 self.variables[name] = value
@@ -426,6 +433,7 @@ class _Translator(Builder):
         return self.globals.get(node.id, vars(builtins).get(node.id))
 
     def evaluate(self, node: ast.expr) -> Value:
+        """Emit the instructions for an expression, and return its value."""
         match node:
             case ast.Name(name) if name in self.variables:
                 return self.variables[name]
@@ -508,6 +516,7 @@ class _Translator(Builder):
         return self.join_results([*failed, self.result_edge(result)]) if failed else result
 
     def attribute(self, owner: Value, name: str) -> Value:
+        """Return a field of a named tuple, or an array's `shape` or `size`."""
         if isinstance(owner.type, Record) and name in (fields := getattr(owner.type.kind, "_fields", ())):
             return self.item(owner, constant(fields.index(name)))
         if isinstance(owner.type, Array) and name == "shape":
